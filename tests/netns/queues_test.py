@@ -4,8 +4,11 @@
 a slow uplink stays short."""
 import contextlib
 import json
+import os
 import re
+import signal
 import socket
+import subprocess
 import threading
 import time
 
@@ -43,11 +46,14 @@ def sent_bytes(work):
     return [int(count) for count in re.findall(r"bytes (\d+)", listed)]
 
 
+def new_socket(pod, kind, family=socket.AF_INET):
+    return netns.inside(state().pod(pod)["netns"], lambda: socket.socket(family, kind))
+
+
 def flow(address, port):
     """Its ports are fixed, so that chance never puts two flows into one bucket."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
-    sender = netns.inside(state().pod("p1")["netns"],
-                          lambda: socket.socket(family, socket.SOCK_DGRAM))
+    sender = new_socket("p1", socket.SOCK_DGRAM, family)
     sender.bind(("", port))
     return sender
 
@@ -55,15 +61,20 @@ def flow(address, port):
 def _classes(address):
     def send(*flows):
         for sender, size, count in flows:
-            for _ in range(count):
+            for number in range(count):
                 sender.sendto(bytes(size), (address, 9))
-        time.sleep(1.5)
+                if number % 100 == 99:
+                    time.sleep(0.005)
+        time.sleep(0.3)
 
     with flow(address, 9001) as bulk, flow(address, 9002) as quiet:
-        heavy, light = sent_bytes(lambda: send((bulk, BULK_SIZE, 2000), (quiet, QUIET_SIZE, 150)))
-        check(f"{address}: a fast flow becomes heavy", heavy > 400 * BULK_SIZE, heavy)
-        check(f"{address}: its start, and another flow of the same pod, are light",
-              light > 90 * BULK_SIZE + 150 * QUIET_SIZE, light)
+        heavy, light = sent_bytes(lambda: send((bulk, BULK_SIZE, 4000)))
+        check(f"{address}: a fast flow starts light, and becomes heavy",
+              heavy > 400 * BULK_SIZE and light > 400 * BULK_SIZE, (heavy, light))
+        heavy, light = sent_bytes(lambda: send((bulk, BULK_SIZE, 200), (quiet, QUIET_SIZE, 150)))
+        check(f"{address}: it stays heavy, while another flow of the same pod is light",
+              heavy > 200 * BULK_SIZE and light > 150 * QUIET_SIZE, (heavy, light))
+        time.sleep(4)
         heavy, light = sent_bytes(lambda: send((bulk, BULK_SIZE, 50)))
         check(f"{address}: after a pause, it is light again",
               heavy == 0 and light > 50 * BULK_SIZE, (heavy, light))
@@ -85,6 +96,53 @@ def light_and_heavy():
             _classes(address)
         heavy, light = sent_bytes(lambda: Transfer("p2", "p1", 10_000_000).finish(60))
         check("a download's acknowledgments become heavy too", heavy > 0, (heavy, light))
+        _series_of_transfers()
+
+
+def _series_of_transfers():
+    """Each is too short to become heavy by itself."""
+    def transfer(count):
+        for _ in range(count):
+            with new_socket("p1", socket.SOCK_STREAM) as sender:
+                sender.settimeout(20)
+                sender.connect((address, 9700))
+                with listener.accept()[0] as receiver, receiver.makefile("rb") as stream:
+                    reader = threading.Thread(target=stream.read)
+                    reader.start()
+                    sender.sendall(bytes(700_000))
+                    sender.shutdown(socket.SHUT_WR)
+                    reader.join()
+
+    address = pod_address("p2")
+    with new_socket("p2", socket.SOCK_STREAM) as listener:
+        listener.bind(("", 9700))
+        listener.listen()
+        heavy, light = sent_bytes(lambda: transfer(1))
+        check("a transfer of 700 kB is light", heavy == 0 and light > 700_000, (heavy, light))
+        heavy, light = sent_bytes(lambda: transfer(30))
+        check("in a series, most of them are heavy", heavy > 2 * light, (heavy, light))
+
+
+def full_tap_queue():
+    dropped = 'weft_dropped_total.*"capture_interface"'
+    with running("--hosts", "2", "--password", "x", "--", "--workers=1"):
+        await_swift()
+        before, weaver = metric("h1", dropped), state().host("h1").record["weaver"]
+        address = pod_address("p2")
+        with flow(address, 9001) as sender:
+            os.kill(weaver, signal.SIGSTOP)
+            try:
+                time.sleep(0.5)
+                for _ in range(700):
+                    sender.sendto(bytes(100), (address, 9))
+            finally:
+                os.kill(weaver, signal.SIGCONT)
+        count = metric("h1", dropped) - before
+        check("what exceeds the queue's 500 packets is counted", 200 <= count < 220, count)
+        lab("stop", "h1")
+        lab("start", "h1")
+        count = metric("h1", dropped)
+        check("a restart resets the count, although the device stays", count < 20, count)
 
 
 def tap_queues(host):
@@ -176,6 +234,26 @@ def slow_uplink():
               not any(metric(host, "weft_swift_paths_lost_total") for host in ("h1", "h2")))
 
 
+def flooded_uplink():
+    """The queue is a plain FIFO that could hold eight seconds."""
+    with running("--hosts", "2", "--password", "x", "--", "--workers=4"):
+        await_swift()
+        on_host("h1", *"tc qdisc add dev eth0 root tbf rate 10mbit burst 32kb limit 10mb".split())
+        pings = f"ping -n -c 80 -i 0.05 -W 10 {underlay.address(2)}".split()
+        address = pod_address("p2")
+        with flow(address, 9001) as sender, subprocess.Popen(
+                netns.command(f"{PREFIX}h1", *pings), stdout=subprocess.PIPE, text=True) as pinging:
+            longest, end = 0, time.monotonic() + 3
+            while time.monotonic() < end:
+                for _ in range(2000):
+                    sender.sendto(bytes(1360), (address, 9))
+                longest = max(longest, queued_bytes())
+            times = [float(ms) for ms in re.findall(r"time=([\d.]+)", pinging.communicate()[0])]
+        check("the queue fills, but never holds more than a second", 200_000 < longest < 1_250_000,
+              f"{longest} bytes; the host's longest round trip was {max(times)} ms")
+        check("the host's own packets all pass", len(times) == 80, len(times))
+
+
 @contextlib.contextmanager
 def overloading(pod):
     """Sends about 5 Mbit/s of UDP, which is a light flow."""
@@ -232,5 +310,5 @@ def slow_destination_on_shared_port():
     _slow_destination("-p udp --dport 6783 ! --sport 6783 -j DROP")
 
 
-main(light_and_heavy, unequal_hosts, most_workers, older_hosts, slow_uplink, slow_destination,
-     slow_destination_on_shared_port)
+main(light_and_heavy, full_tap_queue, unequal_hosts, most_workers, older_hosts, slow_uplink,
+     flooded_uplink, slow_destination, slow_destination_on_shared_port)

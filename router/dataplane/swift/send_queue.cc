@@ -12,11 +12,11 @@
 
 namespace weft::swift {
 
-SendQueueLimit::Verdict SendQueue::admit(TimePoint now, const IpAddr& to, std::int64_t size) {
+SendQueueLimit::Verdict SendQueue::admit(TimePoint now, const SendQueueLimit::Batch& batch) {
   if (limit_.awaits_timestamps()) read_timestamps();
   int queued = 0;
   if (::ioctl(fd_, TIOCOUTQ, &queued) != 0) return SendQueueLimit::Verdict::send;
-  return limit_.admit(now, queued, to, size);
+  return limit_.admit(now, queued, batch);
 }
 
 void SendQueue::read_timestamps() {

@@ -11,11 +11,11 @@ namespace weft::swift {
 
 class SendQueue {
  public:
-  // `fd` is the caller's, and outlives this. It is -1 if the worker has no such socket.
-  explicit SendQueue(int fd) : fd_(fd) { restart_numbering(); }
+  // Both are the caller's, and outlive this. `fd` is -1 if the worker has no such socket.
+  SendQueue(int fd, BurstBudget& budget) : fd_(fd), limit_(budget) { restart_numbering(); }
 
   int fd() const { return fd_; }
-  SendQueueLimit::Verdict admit(TimePoint now, const IpAddr& to, std::int64_t size);
+  SendQueueLimit::Verdict admit(TimePoint now, const SendQueueLimit::Batch& batch);
   // Empties the socket's error queue. Until then, epoll reports EPOLLERR.
   void read_timestamps();
   // Needed when a call that requested a timestamp has failed, since it may have used up a number.

@@ -24,7 +24,7 @@ constexpr int kBufferWait = 1;
 // Heartbeats, acknowledgments and small requests add little to a queue, and always pass.
 constexpr std::size_t kSmallTrainMax = 512;
 // Roughly what the kernel charges a socket for a packet, beyond its bytes.
-constexpr std::size_t kPacketOverhead = 1024;
+constexpr std::int64_t kPacketOverhead = 1024;
 // Each stream has its own TTL, above sleeve's. That keeps the receiver's kernel from joining
 // datagrams that come from one port, but belong to different threads.
 constexpr int kFirstTimeToLive = 255 - kStreamMax;
@@ -112,8 +112,9 @@ struct Envelope {
 }  // namespace
 
 TrainSender::TrainSender(const WorkerSockets& sockets)
-    : queues_{SendQueue(sockets.own.value()), SendQueue(sockets.common.value()),
-              SendQueue(sockets.direct.value())} {}
+    : queues_{SendQueue(sockets.own.value(), *sockets.burst_budget),
+              SendQueue(sockets.common.value(), *sockets.burst_budget),
+              SendQueue(sockets.direct.value(), *sockets.burst_budget)} {}
 
 void TrainSender::read_timestamps(int fd) {
   for (SendQueue& queue : queues_)
@@ -123,10 +124,11 @@ void TrainSender::read_timestamps(int fd) {
 Sent TrainSender::send(TimePoint now, const Train& train) {
   using Verdict = SendQueueLimit::Verdict;
   SendQueue& queue = queues_[static_cast<std::size_t>(train.from)];
-  const std::size_t packets = train.singly || refuses(now, train.to.ip) ? train.segments : 1;
-  const auto size = static_cast<std::int64_t>(train.bytes.size() + packets * kPacketOverhead);
+  const std::int64_t packets = train.singly || refuses(now, train.to.ip) ? train.segments : 1;
+  const SendQueueLimit::Batch batch{
+      .to = train.to.ip, .bytes = std::ssize(train.bytes), .overhead = packets * kPacketOverhead};
   const bool exempt = train.bytes.size() <= kSmallTrainMax || train.mtu_probe;
-  const Verdict verdict = exempt ? Verdict::send : queue.admit(now, train.to.ip, size);
+  const Verdict verdict = exempt ? Verdict::send : queue.admit(now, batch);
   if (verdict == Verdict::drop) return count_failure(ENOBUFS, train.segments);
   const bool timestamp = verdict != Verdict::send;
   const bool shortened = verdict == Verdict::probe && train.segments > 1;

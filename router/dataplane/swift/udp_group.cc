@@ -98,7 +98,7 @@ Result<> steer(int socket, unsigned first, ThreadLayout layout) {
   return {};
 }
 
-Result<WorkerSockets> open_worker(Endpoint at) {
+Result<WorkerSockets> open_worker(Endpoint at, std::shared_ptr<BurstBudget> burst_budget) {
   auto common = open_socket(at, Use::common);
   if (!common) return common.error();
   auto own = open_socket(at.with_port(0), Use::sending);
@@ -109,7 +109,8 @@ Result<WorkerSockets> open_worker(Endpoint at) {
   return WorkerSockets{.common = std::move(*common),
                        .own = std::move(*own),
                        .direct = {},
-                       .receives_trains = trains};
+                       .receives_trains = trains,
+                       .burst_budget = std::move(burst_budget)};
 }
 
 }  // namespace
@@ -128,8 +129,9 @@ Result<std::vector<WorkerSockets>> open_udp_group(int control, Endpoint at, Thre
   // Not earlier: until now nobody else could share the port with it.
   if (!set(control, SOL_SOCKET, SO_REUSEPORT, 1)) return failure("cannot share the port");
   std::vector<WorkerSockets> sockets;
+  const auto burst_budget = std::make_shared<BurstBudget>();
   for (int thread = 0; thread < layout.threads(); ++thread) {
-    auto opened = open_worker(at);
+    auto opened = open_worker(at, burst_budget);
     if (!opened) return opened.error();
     sockets.push_back(std::move(*opened));
   }

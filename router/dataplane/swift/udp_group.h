@@ -4,11 +4,13 @@
 // sender's stream, chooses the worker for all others, whatever port they came from.
 #pragma once
 
+#include <memory>
 #include <vector>
 
 #include "base/endpoint.h"
 #include "base/os/unique_fd.h"
 #include "base/result.h"
+#include "router/dataplane/swift/core/burst_budget.h"
 #include "router/dataplane/swift/core/thread_layout.h"
 
 namespace weft::swift {
@@ -23,6 +25,8 @@ struct WorkerSockets {
   UniqueFd direct;
   // The kernel joins received datagrams into trains (UDP_GRO; Linux 5.0 and later).
   bool receives_trains = false;
+  // The same for all threads of a group.
+  std::shared_ptr<BurstBudget> burst_budget;
 };
 
 // Opens the sockets of each thread beside `control`, which is bound to `at` and the only one

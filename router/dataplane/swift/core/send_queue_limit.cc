@@ -16,6 +16,13 @@ constexpr std::int64_t kProbeBytes = 2500;  // one datagram, as the kernel count
 // Network cards take packets in batches, so a shorter time shows no rate.
 constexpr std::chrono::milliseconds kMeasurementMin{5};
 constexpr std::chrono::seconds kMeasurementMax{1};
+// An uplink of 20 Mbit/s clears the largest burst in this time, even if its flow goes on sending.
+constexpr std::chrono::milliseconds kBurstDurationMax{500};
+static_assert(2 * kBurstDurationMax <= kMeasurementMax, "halving must not make a backlog young");
+// That uplink may need this long for what was queued before the destination was tracked.
+constexpr std::chrono::milliseconds kFirstDepartureMax{125};
+// An uplink is fast if this much leaves within kMeasurementMin, which is 200 Mbit/s.
+constexpr std::int64_t kFastUplinkBytes = std::int64_t{128} << 10;
 
 }  // namespace
 
@@ -30,43 +37,75 @@ void SendQueueLimit::Destination::advance_measurement(TimePoint now) {
   }
 }
 
-bool SendQueueLimit::Destination::is_full(TimePoint now) const {
+bool SendQueueLimit::Destination::exceeds_limit(TimePoint now) const {
   const auto elapsed = now - measured_since;
   const double delays = std::chrono::duration<double>(elapsed) / kDelay;
   const auto excess = static_cast<double>(backlog() - kDestinationBytes);
-  return elapsed >= kMeasurementMin &&
-         excess * delays > static_cast<double>(departed - measured_from);
+  if (elapsed < kMeasurementMin) return excess > 0;
+  return excess * delays > static_cast<double>(departed - measured_from);
 }
 
-SendQueueLimit::SendQueueLimit() {
+// In front of an uplink that is slower than a light flow, a burst would wait for seconds.
+bool SendQueueLimit::Destination::is_in_burst(TimePoint now) const {
+  const auto elapsed = now - measured_since;
+  return elapsed < kBurstDurationMax &&
+         elapsed < kFirstDepartureMax + (departed - measured_from) * BurstBudget::kTimePerByte;
+}
+
+SendQueueLimit::SendQueueLimit(BurstBudget& budget) : budget_(budget) {
   destinations_.reserve(kDestinationsMax);
   awaited_.reserve(kAwaitedTimestampsMax);
 }
 
-SendQueueLimit::Verdict SendQueueLimit::admit(TimePoint now, std::int64_t queued, const IpAddr& to,
-                                              std::int64_t size) {
+SendQueueLimit::Verdict SendQueueLimit::admit(TimePoint now, std::int64_t queued,
+                                              const Batch& batch) {
+  watch_uplink(now, queued);
+  const Verdict verdict = decide(now, queued, batch);
+  if (verdict != Verdict::drop && verdict != Verdict::probe) watched_bytes_ += batch.bytes;
+  return verdict;
+}
+
+void SendQueueLimit::watch_uplink(TimePoint now, std::int64_t queued) {
+  if (now - watched_since_ > kMeasurementMin) {
+    watched_since_ = now;
+    watched_bytes_ = queued;
+  } else if (watched_bytes_ - queued >= kFastUplinkBytes) {
+    budget_.note_fast_uplink(now);
+  }
+}
+
+SendQueueLimit::Verdict SendQueueLimit::decide(TimePoint now, std::int64_t queued,
+                                               const Batch& batch) {
   if (queued < kSocketBytes / 2) {
     destinations_.clear();
     awaited_.clear();
     return Verdict::send;
   }
-  Destination& destination = find_or_add(to);
+  Destination& destination = find_or_add(batch.to);
   // This is all that is known behind a driver that gives no timestamps.
   note_departure(destination, destination.sent - queued);
   destination.advance_measurement(now);
-  const bool full = queued > kSocketBytes && destination.is_full(now);
+  const bool full = queued > kSocketBytes && !has_room(now, destination, batch.bytes);
   if (full) {
     if (now - destination.stamped_at < kProbeInterval * (1 << destination.probes))
       return Verdict::drop;
     destination.probes = std::min(destination.probes + 1, kProbeDoublingsMax);
   }
+  const std::int64_t size = batch.bytes + batch.overhead;
   destination.sent += full ? std::min(size, kProbeBytes) : size;
   if (!full && destination.sent - destination.stamped < kBytesPerTimestamp) return Verdict::send;
   destination.stamped = destination.sent;
   destination.stamped_at = now;
   if (awaited_.size() == kAwaitedTimestampsMax) awaited_.erase(awaited_.begin());
-  awaited_.push_back({.number = next_number_++, .to = to, .position = destination.sent});
+  awaited_.push_back({.number = next_number_++, .to = batch.to, .position = destination.sent});
   return full ? Verdict::probe : Verdict::send_with_timestamp;
+}
+
+bool SendQueueLimit::has_room(TimePoint now, const Destination& destination, std::int64_t bytes) {
+  if (now - destination.measured_since < kMeasurementMin && budget_.has_fast_uplink(now))
+    return true;
+  return !destination.exceeds_limit(now) ||
+         (destination.is_in_burst(now) && budget_.take(now, bytes));
 }
 
 void SendQueueLimit::on_timestamp(std::uint32_t number) {

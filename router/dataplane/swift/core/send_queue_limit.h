@@ -5,6 +5,9 @@
 //
 // Each destination has its own limit, because it may have its own queue. The kernel counts only the
 // socket's total. While that is high, transmit timestamps show whose datagrams have left.
+//
+// A burst is not a standing queue. While a backlog is young and drains, it may exceed the limit by
+// what the host's BurstBudget allows.
 #pragma once
 
 #include <chrono>
@@ -13,6 +16,7 @@
 
 #include "base/endpoint.h"
 #include "base/time_point.h"
+#include "router/dataplane/swift/core/burst_budget.h"
 
 namespace weft::swift {
 
@@ -33,10 +37,17 @@ class SendQueueLimit {
     drop,
   };
 
-  SendQueueLimit();
+  struct Batch {
+    IpAddr to;
+    std::int64_t bytes = 0;
+    std::int64_t overhead = 0;  // what the kernel charges the socket beyond them
+  };
 
-  // Decides on `size` more bytes, while the socket has `queued` bytes waiting.
-  Verdict admit(TimePoint now, std::int64_t queued, const IpAddr& to, std::int64_t size);
+  // `budget` outlives this.
+  explicit SendQueueLimit(BurstBudget& budget);
+
+  // The socket has `queued` bytes waiting, as the kernel counts them.
+  Verdict admit(TimePoint now, std::int64_t queued, const Batch& batch);
 
   bool awaits_timestamps() const { return !awaited_.empty(); }
   // Timestamps are numbered from 0, in the order in which they were requested.
@@ -57,7 +68,8 @@ class SendQueueLimit {
 
     std::int64_t backlog() const { return sent - departed; }
     void advance_measurement(TimePoint now);
-    bool is_full(TimePoint now) const;
+    bool exceeds_limit(TimePoint now) const;
+    bool is_in_burst(TimePoint now) const;
   };
   struct AwaitedTimestamp {
     std::uint32_t number = 0;
@@ -65,9 +77,15 @@ class SendQueueLimit {
     std::int64_t position = 0;
   };
 
+  Verdict decide(TimePoint now, std::int64_t queued, const Batch& batch);
+  bool has_room(TimePoint now, const Destination& destination, std::int64_t bytes);
+  void watch_uplink(TimePoint now, std::int64_t queued);
   Destination& find_or_add(const IpAddr& address);
   void note_departure(Destination& destination, std::int64_t position);
 
+  BurstBudget& budget_;
+  TimePoint watched_since_;
+  std::int64_t watched_bytes_ = 0;  // queued at that time, or sent since
   // Neither grows beyond what the constructor reserves.
   std::vector<Destination> destinations_;
   std::vector<AwaitedTimestamp> awaited_;

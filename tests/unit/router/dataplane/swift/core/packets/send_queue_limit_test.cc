@@ -46,7 +46,8 @@ struct Host {
 
   void offer(Flow& flow, const IpAddr& to) {
     Packet packet{.size = flow.rate * kBytesPerMbit, .timestamp = {}};
-    const auto verdict = limit.admit(now, queues[0].bytes + queues[1].bytes, to, packet.size);
+    const auto verdict =
+        limit.admit(now, queues[0].bytes + queues[1].bytes, {.to = to, .bytes = packet.size});
     if (verdict == SendQueueLimit::Verdict::drop) {
       flow.dropped += packet.size;
       return;
@@ -73,7 +74,8 @@ struct Host {
     if (queue.bytes == 0) ++queue.idle;
   }
 
-  SendQueueLimit limit;
+  BurstBudget budget;
+  SendQueueLimit limit{budget};
   TimePoint now{std::chrono::hours(1)};
   std::array<Queue, 2> queues;
   std::uint32_t next_number = 0;
@@ -99,6 +101,70 @@ TEST_CASE("send queue limit: a burst of 5 MB passes a gigabit uplink") {
   CHECK(host.run(10, {{.rate = 4000}})[0].dropped == 0);
 }
 
+// One step at this rate is a full datagram.
+constexpr std::int64_t kDatagramRate = 60;
+
+TEST_CASE("send queue limit: bursts of 420 datagrams pass 20 Mbit/s, with other frames between") {
+  for (const bool has_timestamps : {true, false}) {
+    for (const std::int64_t rate : {20, 50, 100, 1000}) {
+      Host host;
+      host.has_timestamps = has_timestamps;
+      host.queues[0].rate = rate;
+      Host::Flow flow{.rate = kDatagramRate};
+      for (int burst = 0; burst < 5; ++burst) {
+        for (int datagram = 0; datagram < 420; ++datagram)
+          host.offer(flow, Ipv4Addr{1});
+        CHECK(host.run(2000, {{.rate = 7}})[0].dropped == 0);
+      }
+      CHECK(flow.dropped == 0);
+    }
+  }
+}
+
+TEST_CASE("send queue limit: a flood never queues more than one burst, and that not for long") {
+  for (const std::int64_t flood : {20, 200, 5000}) {
+    for (const std::int64_t rate : {2, 10, 20}) {
+      Host host;
+      host.queues[0].rate = rate;
+      std::int64_t longest = 0;
+      for (int i = 0; i < 4000; ++i) {
+        host.run(1, {{.rate = flood}});
+        longest = std::max(longest, host.queues[0].bytes);
+      }
+      CAPTURE(flood);
+      CAPTURE(rate);
+      CHECK(longest < 1'000'000);
+      CHECK(host.queues[0].bytes < 400'000);
+    }
+  }
+}
+
+TEST_CASE("send queue limit: the sockets of a host share one budget for bursts") {
+  BurstBudget budget;
+  const TimePoint now{std::chrono::hours(1)};
+  std::int64_t total = 0;
+  for (int socket = 0; socket < 4; ++socket) {
+    SendQueueLimit limit(budget);
+    std::int64_t queued = 0;
+    while (limit.admit(now, queued, {.to = Ipv4Addr{1}, .bytes = 1500}) !=
+           SendQueueLimit::Verdict::drop) {
+      queued += 1500;
+    }
+    total += queued;
+  }
+  CHECK(total > 4 * SendQueueLimit::kSocketBytes + BurstBudget::kBytes - 10'000);
+  CHECK(total < 4 * SendQueueLimit::kSocketBytes + BurstBudget::kBytes + 10'000);
+}
+
+TEST_CASE("send queue limit: an uplink that has proved fast takes a burst without any budget") {
+  Host host;
+  host.queues[0].rate = 1000;
+  host.run(3, {{.rate = 500}});
+  host.run(30'000, {});
+  REQUIRE(host.budget.take(host.now, BurstBudget::kBytes));
+  CHECK(host.run(1, {{.rate = 20'000}})[0].dropped == 0);
+}
+
 TEST_CASE("send queue limit: it follows an uplink that slows down, stops and recovers") {
   Host host;
   host.queues[0].rate = 100;
@@ -119,7 +185,8 @@ TEST_CASE("send queue limit: a slow or stalled destination and a fast one are in
     host.queues[0].rate = rate;
     host.queues[1].rate = 1000;
     CHECK(host.run(3000, {{.rate = 10}, {.rate = 900, .queue = 1}})[1].dropped == 0);
-    CHECK(host.queues[0].bytes < 300'000);
+    // A stalled queue keeps what was taken for the start of a burst.
+    CHECK(host.queues[0].bytes < (rate == 0 ? 330'000 : 300'000));
     host.run(2000, {{.rate = 10}, {.rate = 2000, .queue = 1}});
     CHECK(host.queues[0].idle == 0);
   }
@@ -128,7 +195,10 @@ TEST_CASE("send queue limit: a slow or stalled destination and a fast one are in
 TEST_CASE("send queue limit: destinations behind one uplink share it") {
   Host host;
   host.queues[0].rate = 10;
-  const auto flows = host.run(10'000, {{.rate = 100}, {.rate = 10}, {.rate = 10}, {.rate = 1}});
+  std::vector<Host::Flow> flows{{.rate = 100}, {.rate = 10}, {.rate = 10}, {.rate = 1}};
+  // At first the flood passes for a burst, and the others wait behind it.
+  CHECK(host.run(1500, flows)[3].dropped < 50'000);
+  flows = host.run(10'000, flows);
   CHECK(host.queues[0].bytes < 350'000);
   CHECK(flows[1].sent > flows[0].sent / 2);
   CHECK(flows[3].dropped == 0);
@@ -138,7 +208,7 @@ TEST_CASE("send queue limit: a destination recovers after the kernel has dropped
   Host host;
   const std::vector<Host::Flow> flows{{.rate = 100}, {.rate = 10, .queue = 1}};
   host.run(100, {flows[0]});
-  CHECK(host.run(100, flows)[1].dropped > 0);
+  CHECK(host.run(200, flows)[1].dropped > 0);
   host.queues[1] = {.rate = 100, .packets = {}};
   host.run(100, flows);
   CHECK(host.run(1000, flows)[1].dropped == 0);
@@ -150,7 +220,12 @@ TEST_CASE("send queue limit: a stalled destination stays limited among very many
   std::vector<Host::Flow> flows(2 * SendQueueLimit::kDestinationsMax, {.rate = 1, .queue = 1});
   flows[0] = {.rate = 100};
   flows = host.run(100, flows);
-  CHECK(host.queues[0].bytes < 300'000);
+  // The budget for bursts refills during these 100 ms.
+  CHECK(host.queues[0].bytes < 300'000 + BurstBudget::kBytes + 125'000);
+  flows = host.run(100, flows);
+  const std::int64_t after_burst = host.queues[0].bytes;
+  flows = host.run(100, flows);
+  CHECK(host.queues[0].bytes < after_burst + 5000);
   CHECK(std::ranges::count(flows, 0, &Host::Flow::dropped) == std::ssize(flows) - 1);
 }
 

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+// Limits what bursts may add to the host's queues, as a token bucket. All packet threads share one,
+// because they share the uplink. They use it only while their queues are long, or drain fast.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+
+#include "base/time_point.h"
+
+namespace weft::swift {
+
+class BurstBudget {
+ public:
+  // With what two sockets may always queue, this is less than a second of a 10 Mbit/s uplink.
+  static constexpr std::int64_t kBytes = 500'000;
+  // The budget refills at 10 Mbit/s, the rate of a light flow.
+  static constexpr std::chrono::nanoseconds kTimePerByte{800};
+  static constexpr std::chrono::seconds kFastUplinkMemory{60};
+
+  // Returns false, and takes nothing, if fewer bytes are left.
+  bool take(TimePoint now, std::int64_t bytes) {
+    TimePoint before = refilled_at_.load(std::memory_order_relaxed);
+    while (true) {
+      const TimePoint after = (before > now ? before : now) + bytes * kTimePerByte;
+      if (after > now + kBytes * kTimePerByte) return false;
+      if (refilled_at_.compare_exchange_weak(before, after, std::memory_order_relaxed)) return true;
+    }
+  }
+
+  // A fast uplink takes far larger bursts before its rate can be measured. They need no budget.
+  void note_fast_uplink(TimePoint now) {
+    // Rare writes keep the cache line shared between the cores.
+    if (!has_fast_uplink(now + kFastUplinkMemory - std::chrono::seconds(1)))
+      fast_until_.store(now + kFastUplinkMemory, std::memory_order_relaxed);
+  }
+  bool has_fast_uplink(TimePoint now) const {
+    return now < fast_until_.load(std::memory_order_relaxed);
+  }
+
+ private:
+  static_assert(std::atomic<TimePoint>::is_always_lock_free);
+  std::atomic<TimePoint> refilled_at_{TimePoint()};
+  std::atomic<TimePoint> fast_until_{TimePoint()};
+};
+
+}  // namespace weft::swift
