@@ -10,10 +10,9 @@ from typing import NamedTuple
 
 from harness import netns
 
-SO_RCVBUFFORCE = 33
+SO_RCVBUFFORCE, IP_MTU, IPV6_MTU = 33, 14, 24
 GROUPS = {socket.AF_INET: "239.77.0.1", socket.AF_INET6: "ff05::77"}
 PORT = 9600
-FULL = 1360  # the largest datagram that fits a pod's MTU in both families, with 2 bytes to spare
 # On a busy machine, two bursts could otherwise meet in a queue that holds only one.
 UNDER_WAY_MAX = 480
 # The position of tcpi_rcv_ooopack in struct tcp_info.
@@ -37,6 +36,14 @@ class Path:
 
     def index(self, ns):
         return netns.inside(ns, lambda: socket.if_nametoindex(self.interface))
+
+    def full_datagram(self):
+        """The largest size that is not fragmented, as far as the sender knows the path."""
+        with self.open(self.source) as sender:
+            sender.connect((self.address, PORT))
+            if self.family == socket.AF_INET:
+                return sender.getsockopt(socket.IPPROTO_IP, IP_MTU) - 28
+            return sender.getsockopt(socket.IPPROTO_IPV6, IPV6_MTU) - 48
 
 
 class Damage(NamedTuple):
@@ -115,18 +122,19 @@ def datagrams(path, bursts, flows=1, is_multicast=False):
                   late=sum(len(late(flow.arrived)) for flow in opened))
 
 
-def _frames(keyframe):
-    return ([([1316] * keyframe, 0.04)] + [([1316] * 4 + [564], 0.04)] * 14) * 3
+def _frames(path, keyframe):
+    size = min(1316, path.full_datagram())
+    return ([([size] * keyframe, 0.04)] + [([size] * 4 + [564], 0.04)] * 14) * 3
 
 
 def video(path):
     """MPEG-TS at 25 frames a second, with keyframes of 400 kB."""
-    return datagrams(path, _frames(300))
+    return datagrams(path, _frames(path, 300))
 
 
 def images(path):
     """The largest bursts that the reference promises, at 9 Mbit/s."""
-    return datagrams(path, [([FULL] * 420, 0.5)] * 3)
+    return datagrams(path, [([path.full_datagram()] * 420, 0.5)] * 3)
 
 
 def voice(path):
@@ -136,11 +144,12 @@ def voice(path):
 def fragments(path):
     """Datagrams of two and of four fragments among whole ones. The ports decide which worker a flow
     gets, so there are several flows."""
-    return datagrams(path, [([1472, 300, 5000, FULL, 1472, 700], 0.06)] * 15, flows=6)
+    sizes = [1472, 300, 5000, path.full_datagram(), 1472, 700]
+    return datagrams(path, [(sizes, 0.06)] * 15, flows=6)
 
 
 def multicast(path):
-    return datagrams(path, _frames(200), is_multicast=True)
+    return datagrams(path, _frames(path, 200), is_multicast=True)
 
 
 def responses(path):

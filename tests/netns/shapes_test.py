@@ -32,6 +32,8 @@ def add_vxlan():
                  f"link add vx0 mtu 1410 type vxlan id 7 dstport 4789 dev eth0 "
                  f"remote {underlay.address(3 - number)}", f"link set vx0 netns {pod(number)}")
         netns.sh(*netns.command(pod(number), "sysctl", "-qw", "net.ipv6.conf.vx0.disable_ipv6=0"))
+        # Between namespaces, only some segments pass through GRO, and the others overtake them.
+        netns.sh(*netns.command(pod(number), *"ethtool -K vx0 gro off".split()))
         netns.ip(pod(number), f"addr add 10.78.0.{number}/24 dev vx0",
                  f"addr add fd00:78::{number}/64 dev vx0 nodad", "link set vx0 up")
 
@@ -60,9 +62,11 @@ def line_of(hosts, workers):
             netns.ip(pod(number), f"addr add fd00:77::{number}/64 dev eth0 nodad")
         addresses = {4: (pod_address(f"p{hosts}"), "10.78.0.2"),
                      6: (f"fd00:77::{hosts}", "fd00:78::2")}
+        # Large pings also teach the sender the path's MTU, which is smaller through a relay.
         for address in itertools.chain(*addresses.values()):
             require("the pods talk", wait_for(
-                f"{address} answers", 20, lambda to=address: ping("p1", to, 1) == 100))
+                f"{address} answers", 20, lambda to=address: ping(
+                    "p1", to, 1, options=("-s", "1362" if ":" in to else "1382")) == 100))
         yield {version: (shapes.Path(pod(1), pod(hosts), "eth0", weft),
                          shapes.Path(pod(1), pod(2), "vx0", vxlan))
                for version, (weft, vxlan) in addresses.items()}
