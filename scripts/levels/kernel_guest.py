@@ -20,7 +20,7 @@ class Program:
 
 
 # None is for the CNI plugin alone: the lab attaches its pods by weave-net.
-PROGRAMS = (
+DATA_PATH = (
     # First, because it checks what loading br_netfilter does.
     Program("routes_rules", ("older_connections", "standby_gateway", "names_and_internet")),
     Program("fastdp", ("relays", "restarts")),
@@ -32,6 +32,8 @@ PROGRAMS = (
     Program("queues", ("slow_destination", "unequal_hosts")),
     Program("tcp", ("congestion_control",)),
     Program("big_tcp", ("containers",)),
+)
+RULES = (
     Program("ipvs_sctp"),
     Program("policy", ("test_constructs",)),
     Program("ipv6", ("both_families",)),
@@ -43,6 +45,7 @@ PROGRAMS = (
     Program("real_fastdp"),
     Program("full_node"),  # last, because it changes the guest's own network and limits
 )
+PROGRAMS = DATA_PATH + RULES
 
 
 def write_plan(directory: str, series: str, bin_dir: str, wanted: list[str]) -> None:
@@ -66,7 +69,7 @@ def main(directory: str) -> None:
     os.chdir(plan["cwd"])
     namespaces.LOGS = directory  # which people can read while a program runs
     for program in PROGRAMS:
-        if plan["wanted"] and program.name not in plan["wanted"]:
+        if program.name not in plan["wanted"]:
             continue
         if program != PROGRAMS[0]:  # as whoever sets up nodes does
             subprocess.run(["modprobe", "br_netfilter"], check=True)

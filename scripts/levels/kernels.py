@@ -79,13 +79,19 @@ def known_names() -> list[str]:
             *(program.name for program in kernel_guest.PROGRAMS)]
 
 
-def jobs(bin_dir: str, wanted: Sequence[str]) -> list[Job]:
-    """One for each kernel. `wanted` names series of kernels, programs, or both; nothing: all."""
+def jobs(bin_dir: str, own: Sequence[kernel_guest.Program], wanted: Sequence[str]) -> list[Job]:
+    """One for each kernel that has a program of `own` to run. `wanted` names series of kernels,
+    programs, or both; nothing: all."""
     series = {kernel.series for kernel in KERNELS}
-    names = [name for name in wanted if name not in series]
-    return [Job("kernels", kernel.series, "guest",
-                functools.partial(_run, kernel, bin_dir, names or [*kernel.programs]))
-            for kernel in KERNELS if kernel.series in wanted or series.isdisjoint(wanted)]
+    named = [name for name in wanted if name not in series]
+    found = []
+    for kernel in KERNELS:
+        allowed = named or kernel.programs
+        names = [program.name for program in own if not allowed or program.name in allowed]
+        if names and (kernel.series in wanted or series.isdisjoint(wanted)):
+            found.append(Job("kernels", kernel.series, "guest",
+                             functools.partial(_run, kernel, bin_dir, names)))
+    return found
 
 
 def _run(kernel: Kernel, bin_dir: str, wanted: list[str]) -> Iterable[Outcome]:

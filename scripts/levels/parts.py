@@ -6,7 +6,8 @@ import functools
 import os
 from collections.abc import Callable, Collection, Mapping, Sequence
 
-from . import builds, cluster, deploy, fuzz, history, kernels, namespaces, programs, sim, style
+from . import (builds, cluster, deploy, fuzz, history, kernel_guest, kernels, namespaces, programs,
+               sim, style)
 from .jobs import Job, Mode, after, build_job
 from .tally import ROOT, Outcome
 
@@ -90,8 +91,8 @@ def python_tests(level: str, *own: str) -> Part:
     return _of_level(level, lambda names: _named(deploy.jobs(level, BIN, own), names))
 
 
-def kernel_tests() -> Part:
-    return _of_level("kernels", lambda names: kernels.jobs(BIN, names))
+def kernel_tests(own: Sequence[kernel_guest.Program] = kernel_guest.PROGRAMS) -> Part:
+    return _of_level("kernels", lambda names: kernels.jobs(BIN, own, names))
 
 
 def cluster_tests(*numbers: int, families: str = "ipv4") -> Part:

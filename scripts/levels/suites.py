@@ -4,7 +4,7 @@ or below 50 minutes on two cores once the caches are warm."""
 import dataclasses
 from collections.abc import Callable, Collection, Sequence
 
-from . import builds, cluster, history, parts
+from . import builds, cluster, history, kernel_guest, parts
 from .jobs import AT_ONCE, CORES
 from .namespaces import LARGE
 from .parts import Part
@@ -111,8 +111,10 @@ SUITES = (
     Suite("releases", "upgrades, rollbacks and mixed meshes with each earlier release",
           [parts.netns(MIXED, release=commit) for commit in history.EARLIER_RELEASES],
           packages=["releases"]),
-    Suite("kernels", "namespace tests under Linux 5.10, 6.1 and 6.12, in QEMU",
-          [parts.kernel_tests()], CORES, ["kernels"]),
+    Suite("kernels", "the data path under Linux 5.10, 6.1 and 6.12, in QEMU",
+          [parts.kernel_tests(kernel_guest.DATA_PATH)], CORES, ["kernels"]),
+    Suite("kernels-rules", "policies, routes and a full node under Linux 5.10 and 6.1, in QEMU",
+          [parts.kernel_tests(kernel_guest.RULES)], CORES, ["kernels"]),
     Suite("machines", "virtual machines with systemd: drivers, a reboot and a power cut",
           [parts.python_tests("machines")], packages=["kernels"]),
     Suite("newest", "Debian testing: its toolchain, Docker and Podman",
