@@ -230,7 +230,8 @@ void Dataplane::add_direct(RelayedPeer& host) const {
                    .round_trip = hole_punch->path().round_trip(),
                    .since = hole_punch->up_since(),
                    .lost_percent = hole_punch->path().quality().lost_percent(),
-                   .heavy_loss = hole_punch->path().heavy_loss()};
+                   .heavy_loss = hole_punch->path().heavy_loss(),
+                   .lasting_loss = hole_punch->path().quality().lasting_loss()};
     return;
   }
   host.why_relayed = hole_punch->trouble();

@@ -65,6 +65,7 @@ struct DirectPath {  // beside the relays
   TimePoint since;
   std::optional<unsigned> lost_percent{};
   swift::HeavyLoss heavy_loss = swift::HeavyLoss::none;
+  bool lasting_loss = false;
 };
 
 struct RelayedPeer {  // a host that we have no link with

@@ -67,7 +67,8 @@ struct TunnelStatus {
   std::optional<Duration> round_trip;
   std::optional<unsigned> lost_percent;  // of heartbeats, in the last minute or so
   HeavyLoss heavy_loss = HeavyLoss::none;
-  bool no_batches = false;  // see BatchCheck
+  bool lasting_loss = false;  // see PathQuality
+  bool no_batches = false;    // see BatchCheck
   TunnelFault fault = TunnelFault::none;
   std::string trouble;             // why it carries nothing; empty if it could
   std::optional<TimePoint> retry;  // when a path that is down is tried again

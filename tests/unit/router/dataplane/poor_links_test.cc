@@ -142,6 +142,30 @@ TEST_CASE("poor links: a queue that grows to several seconds does not end the pa
   CHECK(link.paths_lost() == 0);
 }
 
+TEST_CASE(
+    "poor links: lasting loss of a twentieth is noticed, but not less, nor a short overload") {
+  PoorLink link;
+  const auto is_clean = [&] {
+    return !link.tunnel().lasting_loss;
+  };
+  link.set_loss(0.01);
+  CHECK(link.talk(30min, is_clean));
+  link.set_loss(0);
+  link.talk(4min);
+  link.set_loss(0.5);
+  link.talk(25s);
+  link.set_loss(0);
+  CHECK(link.talk(4min, is_clean));
+  link.set_loss(0.05);
+  CHECK_FALSE(link.talk(15min, is_clean));
+  link.set_loss(0.1);
+  link.talk(4min);
+  CHECK(link.talk(10min, [&] { return !is_clean(); }));
+  link.set_loss(0);
+  link.world.run_for(100s);  // without traffic
+  CHECK(is_clean());
+}
+
 TEST_CASE("poor links: lasting heavy loss is reported, but not light loss or dropouts") {
   PoorLink link;
   const auto is_healthy = [&] {

@@ -360,7 +360,7 @@ Duration Path::heartbeat_interval() const {
 
 TimePoint Path::next_heartbeat() const {
   // A lossy link does not rest, so that its status follows its repair.
-  if (pace_ != Pace::resting || quality_.heavy_loss())
+  if (pace_ != Pace::resting || quality_.heavy_loss() || quality_.lasting_loss())
     return overlay::next_beat(good_at_, heartbeat_interval());
   // The next multiple of the interval, so that the pause is never longer than one interval.
   return good_at_ - good_at_.time_since_epoch() % kHeartbeatResting + kHeartbeatResting;

@@ -15,12 +15,21 @@ constexpr std::size_t kLossyFrom = 3;  // of the latest
 constexpr std::size_t kHeavyFrom = 12;
 // Loss must last for this many samples to be heavy, and is over after as many good ones.
 constexpr std::size_t kLasting = 24;
+// Of 192 samples. A path that loses 0.5 % each way reaches this in one of 30,000 windows.
+constexpr std::size_t kLastingFrom = 10;
+// A short overload is no lasting loss, so the losses must lie in several blocks of samples.
+constexpr std::size_t kBlock = 16;
+constexpr std::size_t kBlocksMin = 4;
+constexpr std::size_t kRepairedAfter = 96;  // good samples
 
 }  // namespace
 
 void PathQuality::on_echo(std::uint64_t number, Duration round_trip) {
   if (awaited_ && number >= *awaited_) {
-    if (samples_.size() == kSamples) samples_.erase(samples_.begin());
+    if (samples_.size() == kSamples) {
+      (lost_before_ <<= 1).set(0, samples_.front().lost);
+      samples_.erase(samples_.begin());
+    }
     samples_.push_back(
         {.number = *awaited_, .round_trip = round_trip, .lost = number != *awaited_});
     awaited_.reset();
@@ -29,6 +38,22 @@ void PathQuality::on_echo(std::uint64_t number, Duration round_trip) {
     late->lost = false;
   }
   judge();
+  judge_lasting_loss();
+}
+
+void PathQuality::judge_lasting_loss() {
+  const std::size_t held = samples_.size();
+  std::size_t lost = 0;
+  std::size_t good_since = kRepairedAfter;
+  std::bitset<3 * kSamples / kBlock> blocks;
+  for (std::size_t age = 0; age < held + lost_before_.size(); ++age) {
+    if (!(age < held ? samples_[held - 1 - age].lost : lost_before_[age - held])) continue;
+    ++lost;
+    good_since = std::min(good_since, age);
+    blocks.set(age / kBlock);
+  }
+  lasting_ = lasting_ ? lost >= kLastingFrom / 2 && good_since < kRepairedAfter
+                      : lost >= kLastingFrom && blocks.count() >= kBlocksMin && good_since == 0;
 }
 
 void PathQuality::judge() {

@@ -3,6 +3,7 @@
 // Their repetitions are not, or a dropout of two seconds would look like lasting loss.
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -31,6 +32,8 @@ class PathQuality {
   bool congested() const;
   // About a fifth or more have been lost, for long enough to tell the operator.
   bool heavy_loss() const { return heavy_; }
+  // About a twentieth or more have been lost. So few take minutes to tell from chance.
+  bool lasting_loss() const { return lasting_; }
 
  private:
   struct Sample {
@@ -40,11 +43,14 @@ class PathQuality {
   };
   std::size_t lost_of_last(std::size_t count) const;
   void judge();
+  void judge_lasting_loss();
 
-  std::vector<Sample> samples_;  // the latest last
+  std::vector<Sample> samples_;            // the latest last
+  std::bitset<2 * kSamples> lost_before_;  // of the samples before those, the latest first
   std::optional<std::uint64_t> awaited_;
   bool lossy_ = false;
   bool heavy_ = false;
+  bool lasting_ = false;
 };
 
 }  // namespace weft::swift

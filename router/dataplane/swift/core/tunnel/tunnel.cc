@@ -137,6 +137,7 @@ TunnelStatus Tunnel::status() const {
                       .round_trip = path_.round_trip(),
                       .lost_percent = up() ? quality().lost_percent() : std::nullopt,
                       .heavy_loss = up() ? path_.heavy_loss() : HeavyLoss::none,
+                      .lasting_loss = up() && quality().lasting_loss(),
                       .no_batches = path_.no_batches()};
   if (up()) return status;
   status.retry = path_.retry();
