@@ -12,15 +12,18 @@ void AddressBook::erase(Matches matches) {
   const auto erased = std::erase_if(entries_, [&](const auto& entry) {
     if (!matches(entry.first, entry.second)) return false;
     std::erase_if(refusals_, [&](const auto& one) { return one.first.ip == entry.second.ip; });
+    outside_.erase(entry.first);
     return true;
   });
   if (erased != 0) ++revision_;
 }
 
-void AddressBook::restore(PeerAddresses stored) {
+void AddressBook::restore(PeerAddresses stored, PeerAddresses outside) {
   entries_ = std::move(stored);
   while (entries_.size() > kAddressBookMax)
     entries_.erase(std::prev(entries_.end()));
+  outside_ = std::move(outside);
+  std::erase_if(outside_, [this](const auto& one) { return !entries_.contains(one.first); });
   ++revision_;
 }
 
@@ -57,6 +60,18 @@ void AddressBook::on_refused(Endpoint at) {
   const bool known =
       std::ranges::any_of(entries_, [&](const auto& entry) { return entry.second.ip == at.ip; });
   if (known && !refuses(at) && ++refusals_[at] == kRefusalsMax) ++revision_;
+}
+
+void AddressBook::set_public_address(PeerName peer, const IpAddr& inside, Endpoint outside) {
+  const auto entry = entries_.find(peer);
+  if (entry == entries_.end() || entry->second.ip != inside) return;
+  if (std::exchange(outside_[peer], outside) != outside) ++revision_;
+}
+
+std::optional<Endpoint> AddressBook::public_address(PeerName peer, const IpAddr& inside) const {
+  const auto found = outside_.find(peer);
+  if (found == outside_.end() || entries_.at(peer).ip != inside) return std::nullopt;
+  return found->second;
 }
 
 void AddressBook::forget(PeerName peer) {

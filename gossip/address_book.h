@@ -7,6 +7,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <string>
+#include <utility>
 
 #include "base/endpoint.h"
 #include "base/peer_name.h"
@@ -15,6 +18,15 @@
 namespace weft::gossip {
 
 using PeerAddresses = std::map<PeerName, Endpoint>;
+// By the target as the operator gave it, and by its address, because a name may have several.
+using PeersByTarget = std::map<std::pair<std::string, IpAddr>, PeerName>;
+
+// The other addresses of peers, which are stored with the address book.
+struct OtherAddresses {
+  PeerAddresses outside{};  // see AddressBook::public_addresses()
+  PeersByTarget targets{};
+  friend bool operator==(const OtherAddresses&, const OtherAddresses&) = default;
+};
 
 // More than the default connection limit.
 inline constexpr std::size_t kAddressBookMax = 256;
@@ -24,7 +36,7 @@ inline constexpr unsigned kRefusalsMax = 3;
 
 class AddressBook {
  public:
-  void restore(PeerAddresses stored);
+  void restore(PeerAddresses stored, PeerAddresses outside = {});
 
   struct Neighbor {
     PeerName peer;
@@ -38,6 +50,13 @@ class AddressBook {
   // We dialed `at`, and a daemon there answered, but no connection came of it.
   void on_refused(Endpoint at);
 
+  // The peer's entry is `inside`, and its connection has moved there from `outside`. That is kept
+  // as long as the entry.
+  void set_public_address(PeerName peer, const IpAddr& inside, Endpoint outside);
+  void forget_public_address(PeerName peer) { revision_ += outside_.erase(peer); }
+  std::optional<Endpoint> public_address(PeerName peer, const IpAddr& inside) const;
+  const PeerAddresses& public_addresses() const { return outside_; }
+
   void forget(PeerName peer);
   void forget(Endpoint at);
   void clear();
@@ -47,7 +66,7 @@ class AddressBook {
   bool has(Endpoint at) const;
   // Whether the host at this address has refused us too often in this run.
   bool refuses(Endpoint at) const;
-  // Grows with every change of entries() or refuses().
+  // Grows with every change of entries(), public_addresses() or refuses().
   std::uint64_t revision() const { return revision_; }
 
  private:
@@ -55,6 +74,7 @@ class AddressBook {
   void erase(Matches matches);
 
   PeerAddresses entries_;
+  PeerAddresses outside_;
   std::map<Endpoint, unsigned> refusals_;  // in a row; only of IP addresses in entries_
   std::uint64_t revision_ = 0;
 };

@@ -70,7 +70,7 @@ std::vector<Endpoint> Connector::due_candidates(TimePoint now, const Surrounding
   for (auto& [to, candidate] : candidates_) {
     if (candidate.state == State::waiting) {
       const bool discovered = around.discovered != nullptr && around.discovered->contains(to);
-      candidate.paced = joined && candidate.direct && !discovered;
+      candidate.paced = joined && candidate.direct && !discovered && !around.beside.contains(to);
       limit_back_off(now, to, candidate, around);
     }
     if (!due(candidate, now) || awaits_lookup(to)) continue;
@@ -100,7 +100,7 @@ std::vector<Endpoint> Connector::due_candidates(TimePoint now, const Surrounding
 bool Connector::has_room(Endpoint to, const Candidate& candidate,
                          const Surroundings& around) const {
   if (config_.conn_limit == 0 || around.connections < config_.conn_limit) return true;
-  return is_cut_off(to, candidate, around);
+  return around.beside.contains(to) || is_cut_off(to, candidate, around);
 }
 
 // This is checked at every turn, because the other routes to a peer may fail during its back-off. A
@@ -114,7 +114,7 @@ void Connector::limit_back_off(TimePoint now, Endpoint to, Candidate& candidate,
 }
 
 bool Connector::is_cut_off(Endpoint to, const Candidate& candidate, const Surroundings& around) {
-  if (!around.within_reach || std::ranges::count(around.shortcuts, to) != 0) return false;
+  if (!around.within_reach || around.beside.contains(to)) return false;
   auto peer = candidate.peer;
   if (!peer.known() && around.discovered != nullptr) {
     auto said = around.discovered->find(to);
@@ -318,6 +318,12 @@ void Connector::retry_now(TimePoint now) {
   }
 }
 
+void Connector::retry_now(TimePoint now, Endpoint to) {
+  const auto found = candidates_.find(to);
+  if (found != candidates_.end() && found->second.state != State::connected)
+    found->second.retry = BackOff{.due = now};
+}
+
 void Connector::on_connected(Endpoint to, PeerName peer) {
   auto found = candidates_.find(to);
   if (found == candidates_.end()) return;
@@ -399,7 +405,9 @@ bool Connector::worthwhile(const Direct& direct, Endpoint to, const Surroundings
 }
 
 std::set<Endpoint> Connector::valid_targets(const Surroundings& around) const {
-  std::set<Endpoint> valid(around.shortcuts.begin(), around.shortcuts.end());
+  std::set<Endpoint> valid;
+  for (const auto& [to, peer] : around.beside)
+    valid.insert(to);
   for (const auto& direct : directs_) {
     for (auto to : direct.addresses) {
       if (worthwhile(direct, to, around)) valid.insert(to);

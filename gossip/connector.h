@@ -79,7 +79,7 @@ class Connector {
     // is as above, and the flag tells whether that peer has refused us at its connection limit.
     std::function<bool(Endpoint, PeerName, bool)> is_unneeded{};
     std::uint64_t order = 0;  // of dials; it differs between hosts, so that they spread their load
-    std::vector<Endpoint> shortcuts{};  // better addresses of peers that are connected
+    std::map<Endpoint, PeerName> beside{};  // better addresses of peers that are connected
   };
   struct Plan {
     std::vector<Endpoint> dial;
@@ -103,6 +103,10 @@ class Connector {
   // The "host:port" to ask the proxy for; empty if the address is dialed directly.
   std::string proxy_target(Endpoint to) const;
   std::vector<IpAddr> direct_addresses() const;
+  // The target at this address, as the operator gave it; empty if there is none.
+  std::string target_text(Endpoint to) const;
+  // Null if that is no target, and empty while its name is not resolved.
+  const std::vector<Endpoint>* addresses_of(const std::string& target) const;
   // The operator has removed this target, and no peer has come from there since.
   bool was_given_up(Endpoint at) const { return given_up_.contains(at); }
   // The peer at this address has connected by itself.
@@ -119,6 +123,7 @@ class Connector {
                       LinkCause cause = LinkCause::dial_failed);
   // Ends every back-off, because this host has a new address or route.
   void retry_now(TimePoint now);
+  void retry_now(TimePoint now, Endpoint to);  // only that one
   void on_connected(Endpoint to, PeerName peer);
   struct Ending {
     std::string error;
@@ -194,7 +199,6 @@ class Connector {
            candidate.retry.due <= now;
   }
   void back_off(TimePoint now, BackOff& retry, bool quick);
-  std::string target_text(Endpoint to) const;
 
   Config config_;
   Rng& rng_;

@@ -23,6 +23,13 @@ std::string Connector::target_text(Endpoint to) const {
   return {};
 }
 
+const std::vector<Endpoint>* Connector::addresses_of(const std::string& target) const {
+  for (const auto& direct : directs_) {
+    if (direct.target.text == target) return &direct.addresses;
+  }
+  return nullptr;
+}
+
 void Connector::report(std::vector<LinkStatus>& out) const {
   for (const auto& [to, candidate] : candidates_) {
     if (candidate.state == State::connected || candidate.state == State::suspended) continue;

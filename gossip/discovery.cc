@@ -35,12 +35,21 @@ std::size_t size_to_plan_for(std::size_t planned, std::size_t hosts) {
 
 }  // namespace
 
-void Discovery::remember(TimePoint now, PeerName peer, Endpoint at) {
+void Discovery::remember(TimePoint now, PeerName peer, Endpoint at, std::uint64_t conn_uid) {
   std::erase_if(lost_, [&](const Lost& lost) {
     return (lost.peer == peer && lost.at == at) || now - lost.since > kRememberedAloneFor;
   });
-  lost_.push_back({.peer = peer, .at = at, .since = now});
+  lost_.push_back({.peer = peer, .at = at, .since = now, .conn_uid = conn_uid});
   if (lost_.size() > kRememberedMax) lost_.pop_front();
+}
+
+std::uint64_t Discovery::lost_link(Endpoint at, PeerName peer) const {
+  if (const auto found = found_.find(at); !peer.known() && found != found_.end())
+    peer = found->second;
+  const auto last = std::find_if(lost_.rbegin(), lost_.rend(), [&](const Lost& lost) {
+    return peer.known() ? lost.peer == peer : lost.at == at;
+  });
+  return last == lost_.rend() ? 0 : last->conn_uid;
 }
 
 void Discovery::forget(PeerName peer) {
@@ -78,16 +87,9 @@ void Discovery::set_lan_addresses(LanNeighbors::Reported addresses) {
   revision_ = 0;
 }
 
-// A connection over a third address, such as a VPN's, is the operator's choice.
-std::vector<Endpoint> Discovery::shortcuts(PeerName peer, const IpAddr& remote,
-                                           const AddressBook& book) const {
-  std::vector<Endpoint> out;
-  if (!config_.enabled || lan_.is_near(peer, remote)) return out;
-  for (const LanNeighbor& one : lan_.candidates(peer, book)) {
-    if (avoided_ && avoided_(one.inside.ip)) continue;
-    if (one.outside == remote && lan_.is_near(peer, one.inside.ip)) out.push_back(one.inside);
-  }
-  return out;
+bool Discovery::may_dial(const IpAddr& address) const {
+  return config_.enabled && is_dialable(address) && config_.families.has(address.family()) &&
+         !(avoided_ && avoided_(address));
 }
 
 void Discovery::refresh(TimePoint now, const Mesh& mesh) {
@@ -248,7 +250,7 @@ Discovery::Outlook Discovery::find(const Mesh& mesh, const PeerRecord& record) {
 }
 
 void Discovery::find_lost(TimePoint now, const Mesh& mesh) {
-  for (const auto& [peer, at, since] : lost_) {
+  for (const auto& [peer, at, since, conn_uid] : lost_) {
     const Duration age = now - since;
     const bool worth = mesh.table.empty() ? age <= kRememberedAloneFor : age <= kRememberedFor;
     if (mesh.connector.was_given_up(at)) continue;

@@ -46,7 +46,10 @@ class Discovery {
   explicit Discovery(Config config) : config_(config) {}
 
   // Call when a neighbour at this address was lost.
-  void remember(TimePoint now, PeerName peer, Endpoint at);
+  void remember(TimePoint now, PeerName peer, Endpoint at, std::uint64_t conn_uid = 0);
+  // The conn_uid of the last link that was lost there, or to the peer that is expected there. The
+  // peer may still hold it. 0: none. `peer` may be unknown.
+  std::uint64_t lost_link(Endpoint at, PeerName peer) const;
   void forget(PeerName peer);
   // Peers that are dialed like those in the address book, although it has dropped them.
   void expect(PeerAddresses peers);
@@ -62,9 +65,8 @@ class Discovery {
   void set_lan_addresses(LanNeighbors::Reported addresses);
   const LanNeighbors& lan() const { return lan_; }
   LanNeighbors& lan() { return lan_; }
-  // What to dial in order to replace the peer's connection, which leads to `remote`.
-  std::vector<Endpoint> shortcuts(PeerName peer, const IpAddr& remote,
-                                  const AddressBook& book) const;
+  // Whether an address that the operator has not named may be dialed.
+  bool may_dial(const IpAddr& address) const;
   // Brings found() up to date, if something has changed.
   void refresh(TimePoint now, const Mesh& mesh);
   // When refresh() is due although nothing has changed.
@@ -88,6 +90,7 @@ class Discovery {
     PeerName peer;
     Endpoint at;
     TimePoint since;
+    std::uint64_t conn_uid = 0;
   };
 
   using Votes = std::map<Endpoint, std::size_t>;

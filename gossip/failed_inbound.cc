@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gossip/failed_inbound.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -10,6 +11,8 @@ namespace {
 // How many are remembered, and for how long.
 constexpr std::size_t kFailedInboundMax = 16;
 constexpr std::chrono::minutes kFailedInboundFor{5};
+// Longer than the longest back-off of a dialer, which is nine minutes.
+constexpr std::chrono::minutes kRepeatedWithin{10};
 
 // Texts may name the address that a host came from, whose port is a new one each time.
 bool same_refusal(const LinkStatus& a, const LinkStatus& b) {
@@ -26,6 +29,12 @@ bool same_refusal(const LinkStatus& a, const LinkStatus& b) {
 }  // namespace
 
 void FailedInbound::add(TimePoint now, LinkStatus status) {
+  status.first_attempt = std::ranges::none_of(failed_, [&](const Failed& old) {
+    return old.status.address.ip == status.address.ip && now - old.at < kRepeatedWithin;
+  });
+  // Among so many, an earlier attempt may have been pushed out.
+  if (failed_.size() == kFailedInboundMax && now - failed_.front().at < kRepeatedWithin)
+    status.first_attempt = false;
   std::erase_if(failed_, [&](const Failed& old) { return same_refusal(old.status, status); });
   failed_.push_back({now, std::move(status)});
   if (failed_.size() > kFailedInboundMax) failed_.pop_front();

@@ -28,6 +28,8 @@ constexpr std::string_view kFollowsPort = "port1";
 constexpr std::string_view kPort = "port=";
 constexpr std::string_view kPods6 = "pods6=";
 constexpr std::string_view kRingId = "ringid=";
+constexpr std::string_view kReplaces = "replaces=";
+constexpr std::string_view kCheck = "check1";
 constexpr std::string_view kOption = "option:";
 
 // Reads the values of a feature map one after the other; the first fault is kept.
@@ -110,6 +112,9 @@ void read_extensions(std::string_view text, Introduction& intro) {
       if (port != 0 && port <= UINT16_MAX) intro.port = static_cast<std::uint16_t>(port);
     }
     if (extension.starts_with(kRingId)) intro.ring_id = parse_u64(extension.substr(kRingId.size()));
+    if (extension.starts_with(kReplaces))
+      intro.replaces = parse_u64(extension.substr(kReplaces.size()));
+    intro.is_check = intro.is_check || extension == kCheck;
     if (extension.starts_with(kOption)) {
       read_mesh_option(extension.substr(kOption.size()), intro.options);
     }
@@ -137,6 +142,8 @@ std::vector<std::string> extensions_of(const Introduction& ours) {
   if (ours.pods6) words.push_back(std::string(kPods6) + ours.pods6->text());
   if (ours.delta && ours.ring_id)
     words.push_back(std::string(kRingId) + std::to_string(*ours.ring_id));
+  if (ours.replaces) words.push_back(std::string(kReplaces) + std::to_string(*ours.replaces));
+  if (ours.is_check) words.emplace_back(kCheck);
   for (const auto& [name, value] : ours.options)
     words.push_back(std::string(kOption).append(name).append("=").append(value));
   return words;

@@ -60,8 +60,12 @@ struct Introduction {
   std::optional<std::uint16_t> port{};     // the sender's real port, if it was dialed at another
   std::optional<IpNet> pods6{};            // the prefix of its pods' IPv6 addresses
   std::optional<std::uint64_t> ring_id{};  // see ChannelStates; older peers do not tell
-  MeshOptions options{};                   // only while the sender has an invitation open
-  std::optional<Standing> standing{};      // older peers do not tell
+  // The conn_uid of the link that the dialer gives up for this one, or 0. Older peers send none,
+  // and know neither this nor `is_check`.
+  std::optional<std::uint64_t> replaces{};
+  bool is_check = false;  // the dialer only checks the address, and wants no connection
+  MeshOptions options{};  // only while the sender has an invitation open
+  std::optional<Standing> standing{};  // older peers do not tell
 };
 
 // Why a peer was refused, in words that name both sides if both matter.

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/private_address.h"
+
 namespace weft::gossip {
 
 void LanNeighbors::assign(Reported reported) {
@@ -69,6 +71,16 @@ std::optional<Endpoint> LanNeighbors::public_address(PeerName peer, PeerUid run)
 std::optional<Endpoint> LanNeighbors::last_public_address(PeerName peer) const {
   const auto found = public_.find(peer);
   return found == public_.end() ? std::nullopt : std::optional(found->second.second);
+}
+
+std::vector<Endpoint> LanNeighbors::public_addresses(PeerName peer, const IpAddr& inside) const {
+  std::vector<Endpoint> out;
+  for (const LanNeighbor& one : reported_by(peer)) {
+    if (one.inside.ip == inside && !one.same_nat && !is_private_address(one.outside))
+      out.push_back({one.outside, one.inside.port});
+  }
+  std::stable_partition(out.begin(), out.end(), [](Endpoint at) { return at.ip.is_ipv4(); });
+  return out;
 }
 
 bool LanNeighbors::is_one_host(PeerName peer, const IpAddr& one, const IpAddr& other) const {

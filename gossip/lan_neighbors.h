@@ -41,6 +41,8 @@ class LanNeighbors {
   std::optional<Endpoint> public_address(PeerName peer, PeerUid run) const;
   // Of any run, for when the private network fails.
   std::optional<Endpoint> last_public_address(PeerName peer) const;
+  // Those that the peer reports for this private address, unless they are also ours. IPv4 is first.
+  std::vector<Endpoint> public_addresses(PeerName peer, const IpAddr& inside) const;
   // Whether these are the private and the public address of the peer, in either order.
   bool is_one_host(PeerName peer, const IpAddr& one, const IpAddr& other) const;
 

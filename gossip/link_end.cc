@@ -4,29 +4,6 @@
 namespace weft::gossip {
 namespace {
 
-// Whether an inbound link has failed in a way that this host's operator should see. A peer that has
-// merely gone away dials again if it is alive.
-bool is_inbound_failure(LinkEnd end, const EndedLink& link) {
-  if (link.unwelcome || (link.stage == LinkStage::established && link.silent)) return false;
-  switch (end) {
-    case LinkEnd::failed:
-    case LinkEnd::at_limit:
-      return true;
-    case LinkEnd::closed_by_peer:
-    case LinkEnd::peer_at_limit:
-      return link.stage < LinkStage::admitted;
-    case LinkEnd::no_overlay:
-      return link.stage < LinkStage::standby;
-    case LinkEnd::own_address:
-    case LinkEnd::duplicate:
-    case LinkEnd::evicted:
-    case LinkEnd::abandoned:
-    case LinkEnd::spare:
-      break;
-  }
-  return false;
-}
-
 // A daemon answered our dial, and one of the two ends did not want the connection.
 bool is_refused_dial(LinkEnd end, const EndedLink& link) {
   const bool unwanted =
@@ -52,12 +29,12 @@ Retry retry_after(LinkEnd end, const EndedLink& link) {
 }  // namespace
 
 EndDecision decide_end(LinkEnd end, const EndedLink& link) {
-  return {.retry = retry_after(end, link),
-          .address_refused = is_refused_dial(end, link),
-          .address_unusable = is_unusable(end, link),
-          .counted = end != LinkEnd::own_address && end != LinkEnd::spare,
-          .reported = link.outbound ? end != LinkEnd::spare : is_inbound_failure(end, link),
-          .logged = end != LinkEnd::duplicate && end != LinkEnd::evicted};
+  return {
+      .retry = retry_after(end, link),
+      .address_refused = is_refused_dial(end, link),
+      .address_unusable = is_unusable(end, link),
+      .counted = end != LinkEnd::own_address && end != LinkEnd::spare && end != LinkEnd::checked,
+      .logged = end != LinkEnd::duplicate && end != LinkEnd::evicted && end != LinkEnd::checked};
 }
 
 }  // namespace weft::gossip

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-// Why a link ends, and what follows from that for redialing, the address book, the counters and the
-// status. The node collects the facts and carries out the decision.
+// Why a link ends, and what follows from that for redialing, the address book and the counters.
+// The node collects the facts and carries out the decision.
 #pragma once
 
 #include <cstdint>
 #include <string>
 
-#include "gossip/status.h"
+#include "gossip/trust/link_cause.h"
 
 namespace weft::gossip {
+
+using trust::LinkCause;
 
 enum class LinkEnd : std::uint8_t {
   failed,          // a protocol error or a timeout, or we refuse the peer
@@ -20,7 +22,8 @@ enum class LinkEnd : std::uint8_t {
   evicted,         // too many handshakes are unfinished
   no_overlay,      // packets do not get through
   abandoned,       // the peer's record shows that it has closed its end
-  spare,           // a partial mesh does not need it
+  spare,           // a partial mesh does not need it, or the old link works again
+  checked,         // it was opened only to check an address
 };
 
 constexpr bool is_by_peer(LinkEnd end) {
@@ -59,7 +62,6 @@ struct EndDecision {
   bool address_refused = false;         // the address book gives up after a few refusals
   bool address_unusable = false;        // a LAN address is not preferred again
   bool counted = false;                 // as a terminated connection
-  bool reported = false;                // the status shows the reason
   bool logged = false;                  // above the debug level
   friend bool operator==(const EndDecision&, const EndDecision&) = default;
 };

@@ -27,6 +27,9 @@ struct PeerLink {
   std::string proxy_target{};  // "host:port" if dialed through the HTTP proxy, else empty
   // A discovered address must lead to a peer we have heard of; others may bring a stranger.
   bool accept_new = true;
+  PeerName beside{};           // we dialed in order to replace this peer's connection
+  std::uint64_t replaces = 0;  // see Introduction
+  PeerName checks{};           // we dialed only to check this peer's public address
   // We dialled only to learn which secret this host has, which we have refused: see RefusedHosts.
   std::optional<crypto::HostKey> called_back{};
   bool we_trust = false;                       // the remote address lies in a trusted subnet
@@ -41,6 +44,7 @@ struct PeerLink {
   bool established = false;
   bool silent = false;           // the peer has stopped answering: over UDP, or in the handshake
   bool stalled = false;          // silent, and advertised as not established until it answers
+  bool cut = false;              // silent, and not even TCP is acknowledged
   bool lossy = false;            // the peer answers over UDP, but many packets are lost
   bool has_sent_frames = false;  // by the TCP fallback
   bool ring_checked = false;     // the peer has our address ring's ID, or was sent the ring

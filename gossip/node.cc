@@ -63,6 +63,7 @@ void Node::on_resolved(TimePoint now, std::string_view host, std::vector<Endpoin
                        std::string_view error, Effects& out) {
   const EventScope event(*this, now, out);
   connector_.on_resolved(now, host, std::move(addresses), error);
+  target_peers_.prune();
   run_connector_now();
 }
 
@@ -105,6 +106,7 @@ Result<> Node::connect(TimePoint now, const std::vector<std::string>& targets, b
   }
   if (connector_.add(now, good, replace)) out.emplace_back(TargetsChanged{});
   if (replace) book_.clear();
+  target_peers_.prune();
   run_connector_now();
   return result;
 }
@@ -113,6 +115,7 @@ void Node::forget(TimePoint now, const std::vector<std::string>& targets, Effect
   const EventScope event(*this, now, out);
   if (connector_.forget(targets)) out.emplace_back(TargetsChanged{});
   forget_addresses(targets);
+  target_peers_.prune();
   run_connector_now();
 }
 

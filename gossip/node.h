@@ -20,6 +20,7 @@
 #include "crypto/host_key.h"
 #include "crypto/secret.h"
 #include "gossip/address_book.h"
+#include "gossip/address_checks.h"
 #include "gossip/channels.h"
 #include "gossip/connector.h"
 #include "gossip/discovery.h"
@@ -35,11 +36,16 @@
 #include "gossip/status.h"
 #include "gossip/stranger_limits.h"
 #include "gossip/surrogate.h"
+#include "gossip/target_peers.h"
 #include "gossip/topology.h"
 #include "gossip/topology_exchange.h"
 #include "gossip/trust_exchange.h"
 
 namespace weft::gossip {
+
+struct LinkPath;
+struct PeerPaths;
+struct Whereabouts;
 
 struct NodeConfig {
   PeerName name;
@@ -99,6 +105,8 @@ class Node {
 
   // This host has a new address or route: what has failed may work now.
   void on_network_change(TimePoint now, Effects& out);
+  // This host has lost a public address: peers in the LAN must learn the one that it has now.
+  void on_public_address_lost(TimePoint now, Effects& out);
 
   void on_deadline(TimePoint now, Effects& out);
   std::optional<TimePoint> next_deadline() const;
@@ -110,6 +118,9 @@ class Node {
   void on_overlay_answering(TimePoint now, LinkId id, bool answering, Effects& out);
   // The other end's kernel answers, but its daemon does not: the link stays, without routes.
   void on_overlay_stalled(TimePoint now, LinkId id, Effects& out);
+  // A silent link's path does not carry TCP either; repeated while that lasts. `rerouted`: the
+  // route to the peer has another source address than when the link began.
+  void on_overlay_cut(TimePoint now, LinkId id, bool rerouted, Effects& out);
   // While the peer answers over a lossy path, late gossip does not end the link.
   void on_overlay_lossy(TimePoint now, LinkId id, bool lossy, Effects& out);
   // Heartbeats are missing: the peer's other neighbors are asked to probe it.
@@ -164,9 +175,12 @@ class Node {
   const std::vector<std::string>& targets() const;
 
   // The address book. Call restore_addresses() after the first connect(), which may clear it.
-  void restore_addresses(TimePoint now, PeerAddresses stored, Effects& out);
+  void restore_addresses(TimePoint now, PeerAddresses stored, OtherAddresses other, Effects& out);
   void forget_address_of(PeerName peer);
   const AddressBook& address_book() const { return book_; }
+  OtherAddresses other_addresses() const;
+  // Grows with every change of the two.
+  std::uint64_t addresses_revision() const { return book_.revision() + target_peers_.revision(); }
   struct Neighbor {
     PeerName peer;
     IpAddr address;
@@ -224,6 +238,7 @@ class Node {
     trust,      // the exchange's own deadline
     connector,  // its own deadline, as of its last turn
     discovery,
+    address_checks,
     count
   };
 
@@ -268,7 +283,8 @@ class Node {
 
   // node_link_end.cc
   void close_link(LinkId id, LinkEnding ending);
-  void report_inbound(const PeerLink& link, const LinkEnding& ending, RefusedSecret refused);
+  void report_inbound(const PeerLink& link, const LinkEnding& ending, const EndedLink& ended,
+                      RefusedSecret refused);
   void call_back(const PeerLink& refused);
   void end_call_back(const PeerLink& link);
   void remove_from_table(const PeerLink& link, LinkEnd end);
@@ -305,7 +321,6 @@ class Node {
   Introduction introduction(const PeerLink& link) const;
   // Of a peer whose link uses a private address, if it was also connected at a public one.
   std::optional<Endpoint> public_address(const PeerLink& link) const;
-  bool should_return_to_public(const PeerLink& link) const;
   void note_public_address(const PeerLink& link);
   RemoteAddress reported_address(const PeerLink& link) const;
   LinkReady link_ready(const PeerLink& link) const;
@@ -316,6 +331,29 @@ class Node {
   void remember_address(const PeerLink& link);
   void forget_addresses(const std::vector<std::string>& targets);
   void forget_revoked();
+
+  // node_paths.cc
+  LinkPath path_of(const PeerLink& link) const;
+  PeerPaths paths_of(const PeerLink& link) const;
+  bool may_dial(Endpoint at) const;
+  // `known`, and then those that the peer reports for the link's address.
+  std::vector<Endpoint> public_addresses(const PeerLink& link, std::optional<Endpoint> known) const;
+  // Where to dial for links that would replace connections.
+  std::map<Endpoint, PeerName> dials_beside() const;
+  // Returns false if the dial is no longer wanted.
+  bool name_predecessor(PeerLink& dial);
+  bool has_left_public_address(const PeerLink& link) const;
+  void keep_public_address(const PeerLink& link);
+  void on_seen_at(const PeerLink& link, Endpoint at);
+  void assign_checks();
+  void run_checks();
+  // Returns true if it closed the admitted link, because that was only a check.
+  bool finish_check(PeerLink& link);
+  void on_check_failed(const AddressChecks::Due& check, bool stranger);
+
+  // node_status.cc
+  std::vector<LinkStatus> listed_links(TimePoint now) const;
+  Whereabouts whereabouts(const LinkStatus& link, const std::map<Endpoint, PeerName>& beside) const;
 
   // node_rings.cc
   void check_ring_first(PeerLink& link);
@@ -407,6 +445,8 @@ class Node {
   LinkPlan plan_;
   Discovery discovery_;
   AddressBook book_;
+  TargetPeers target_peers_{connector_};
+  AddressChecks checks_;
   MeshOptions inviter_options_;
 };
 

@@ -12,15 +12,13 @@
 #include "base/endpoint.h"
 #include "base/peer_name.h"
 #include "base/time_point.h"
+#include "gossip/link_end.h"
 #include "gossip/link_id.h"
 #include "gossip/topology_wire.h"
-#include "gossip/trust/link_cause.h"
 #include "gossip/trust/membership_document.h"
 #include "gossip/trust/secret_text.h"
 
 namespace weft::gossip {
-
-using trust::LinkCause;
 
 struct PeerStatus {
   PeerName name;
@@ -87,6 +85,11 @@ struct LinkStatus {
   bool proxied = false;          // dialed through the HTTP proxy
   std::optional<TimePoint> opened_at{};   // of a live connection that was never established
   std::optional<TimePoint> keys_since{};  // of the TCP stream, if its keys are renewed
+  bool has_public_address = false;  // of a live connection that has moved to a private address
+  // Of an inbound link that has ended:
+  LinkEnd end = LinkEnd::failed;
+  EndedLink ended{};
+  bool first_attempt = false;  // no other has come from its address lately
 };
 
 // Sizes of everything in the node that can grow with peers or time.

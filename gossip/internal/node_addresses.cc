@@ -6,12 +6,20 @@
 
 namespace weft::gossip {
 
-void Node::restore_addresses(TimePoint now, PeerAddresses stored, Effects& out) {
+void Node::restore_addresses(TimePoint now, PeerAddresses stored, OtherAddresses other,
+                             Effects& out) {
   const EventScope event(*this, now, out);
+  target_peers_.restore(std::move(other.targets));
   if (!config_.discovery || stored.empty()) return;
-  book_.restore(std::move(stored));
+  book_.restore(std::move(stored), std::move(other.outside));
+  for (const auto& [peer, at] : book_.public_addresses())
+    discovery_.lan().on_public_link(peer, PeerUid(), at);
   forget_revoked();
   run_connector_now();
+}
+
+OtherAddresses Node::other_addresses() const {
+  return {.outside = book_.public_addresses(), .targets = target_peers_.entries()};
 }
 
 std::vector<Node::Neighbor> Node::neighbors() const {
@@ -28,6 +36,8 @@ std::vector<Node::Neighbor> Node::neighbors() const {
 void Node::set_lan_addresses(TimePoint now, LanNeighbors::Reported addresses, Effects& out) {
   const EventScope event(*this, now, out);
   discovery_.set_lan_addresses(std::move(addresses));
+  for (const PeerLink* link : links_.connections())
+    keep_public_address(*link);
   run_connector_now();
 }
 

@@ -15,6 +15,7 @@ void Node::on_overlay_answering(TimePoint now, LinkId id, bool answering, Effect
   auto* link = links_.find(id);
   if (link == nullptr) return;
   link->silent = !answering;
+  if (answering && std::exchange(link->cut, false)) connector_due_ = true;
   if (!answering || !std::exchange(link->stalled, false)) return;
   log(LogLevel::info, *link, "the peer responds again");
   request_routes();

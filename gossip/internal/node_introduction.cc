@@ -47,30 +47,23 @@ Introduction Node::introduction(const PeerLink& link) const {
           .port = at_extra_port ? std::optional(config_.port) : std::nullopt,
           .pods6 = config_.pods6,
           .ring_id = channels_.ring_id(),
+          .replaces = config_.delta_gossip ? std::optional(link.replaces) : std::nullopt,
+          .is_check = link.checks.known(),
           .options = !link.outbound && config_.host_key ? config_.options : MeshOptions(),
           .standing = trust_.standing()};
 }
 
 std::optional<Endpoint> Node::public_address(const PeerLink& link) const {
   if (!is_private_address(link.remote.ip)) return std::nullopt;
-  return discovery_.lan().public_address(link.theirs->name, link.theirs->uid);
-}
-
-// The link has moved to a private network, which carries no UDP. The public path may carry it.
-bool Node::should_return_to_public(const PeerLink& link) const {
-  return link.has_sent_frames && public_address(link) &&
-         discovery_.lan().is_guess(address_of(link));
+  const auto seen = discovery_.lan().public_address(link.theirs->name, link.theirs->uid);
+  return seen ? seen : book_.public_address(link.theirs->name, link.remote.ip);
 }
 
 // Even a link that is closed as a duplicate tells the address, which matters after a restart.
 void Node::note_public_address(const PeerLink& link) {
   const IpAddr& remote = link.remote.ip;
   if (!remote.is_ipv4() || is_private_address(remote) || !link.proxy_target.empty()) return;
-  const PeerName peer = link.theirs->name;
-  discovery_.lan().on_public_link(peer, link.theirs->uid,
-                                  link.outbound ? with_real_port(link) : address_of(link));
-  if (const PeerLink* other = links_.neighbour(peer))
-    exchange_.on_address(now_, peer, reported_address(*other));
+  on_seen_at(link, link.outbound ? with_real_port(link) : address_of(link));
 }
 
 RemoteAddress Node::reported_address(const PeerLink& link) const {

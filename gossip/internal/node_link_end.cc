@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "gossip/internal/node_limits.h"
+#include "gossip/link_problem.h"
 #include "gossip/node.h"
 
 namespace weft::gossip {
@@ -67,6 +68,13 @@ void Node::close_link(LinkId id, LinkEnding ending) {
   const PeerLink& link = *found;
   if (!is_by_peer(ending.end)) out_->emplace_back(Close{id});
   if (link.called_back) return end_call_back(link);
+  if (link.checks.known()) {
+    const bool stranger =
+        link.theirs ? link.theirs->name != link.checks : link.stream && link.stream->unproved();
+    if (ending.end != LinkEnd::checked)
+      on_check_failed({.peer = link.checks, .at = link.remote}, stranger);
+    return log(LogLevel::debug, link, "connection closed: " + ending.reason);
+  }
   const LinkStage stage = stage_of(link, now_);
   // A web client or a port scan says nothing about this host's health.
   if (!link.outbound && stage == LinkStage::opened) {
@@ -80,49 +88,59 @@ void Node::close_link(LinkId id, LinkEnding ending) {
   const RefusedSecret refused = unproved && !revoked
                                     ? trust_.on_unproved(now_, *link.stream->unproved())
                                     : RefusedSecret::none;
-  const EndDecision decision =
-      decide_end(ending.end, {.outbound = link.outbound,
-                              .stage = stage,
-                              .silent = link.silent,
-                              .unwelcome = revoked || is_refused_guest(members(), link)});
+  const EndedLink ended{.outbound = link.outbound,
+                        .stage = stage,
+                        .silent = link.silent,
+                        .unwelcome = revoked || is_refused_guest(members(), link)};
+  const EndDecision decision = decide_end(ending.end, ended);
   log(decision.logged ? LogLevel::info : LogLevel::debug, link,
       "connection closed: " + ending.reason + std::string(log_text(refused)));
   if (decision.counted) ++terminations_;
   if (link.ready) remove_from_table(link, ending.end);
   if (trust_.revoked()) book_.clear();
   if (decision.address_refused) book_.on_refused(link.remote);
-  if (decision.address_unusable) discovery_.lan().on_unusable(address_of(link));
+  if (decision.address_unusable) {
+    discovery_.lan().on_unusable(address_of(link));
+    if (link.ready && book_.public_address(link.theirs->name, link.remote.ip))
+      book_.forget_public_address(link.theirs->name);
+  }
   if (link.outbound) {
     if (!link.established) discovery_.on_dial_failed();
     connector_.on_terminated(now_, link.remote,
-                             {.error = decision.reported ? ending.reason : std::string(),
+                             {.error = ending.end == LinkEnd::spare ? std::string() : ending.reason,
                               .cause = ending.cause,
                               .retry = decision.retry,
                               .peer = link.theirs ? link.theirs->name : PeerName(),
                               .at_limit = is_at_limit(ending.end),
                               .greeted = stage >= LinkStage::greeted,
                               .refused_secret = refused});
-  } else if (decision.reported) {
-    report_inbound(link, ending, refused);
+  } else {
+    report_inbound(link, ending, ended, refused);
   }
   connector_due_ = true;
 }
 
-void Node::report_inbound(const PeerLink& link, const LinkEnding& ending, RefusedSecret refused) {
+void Node::report_inbound(const PeerLink& link, const LinkEnding& ending, const EndedLink& ended,
+                          RefusedSecret refused) {
   // A connection that was reset while it waited to be accepted has no address.
   if (link.remote.ip.any()) return;
   const bool unproved = link.stream->unproved().has_value();
-  failed_inbound_.add(
-      now_, {.address = link.remote,
-             .state = LinkState::failed,
-             .peer = link.theirs ? link.theirs->name : PeerName(),
-             .nickname = link.theirs ? link.theirs->nickname : std::string(),
-             .error = ending.reason,
-             .cause = ending.cause,
-             .answered = link.theirs.has_value(),
-             .at_limit = is_at_limit(ending.end) && (link.ready || reachable(link.theirs->name)),
-             .hung_up = (is_by_peer(ending.end) || link.silent) && !link.theirs && !unproved,
-             .refused_secret = refused});
+  LinkStatus status{
+      .address = link.remote,
+      .state = LinkState::failed,
+      .peer = link.theirs ? link.theirs->name : PeerName(),
+      .nickname = link.theirs ? link.theirs->nickname : std::string(),
+      .error = ending.reason,
+      .cause = ending.cause,
+      .answered = link.theirs.has_value(),
+      .at_limit = is_at_limit(ending.end) && (link.ready || reachable(link.theirs->name)),
+      .hung_up = (is_by_peer(ending.end) || link.silent) && !link.theirs && !unproved,
+      .refused_secret = refused,
+      .end = ending.end,
+      .ended = ended};
+  // The list is short, so it takes none that could never be shown.
+  if (!is_listed(status, {})) return;
+  failed_inbound_.add(now_, std::move(status));
   if (unproved) call_back(link);
 }
 
@@ -160,7 +178,7 @@ void Node::remove_from_table(const PeerLink& link, LinkEnd end) {
   // Such a peer may have dialed us by mistake, at an address that was another host's.
   const bool hung_up = !link.outbound && !link.established && is_by_peer(end);
   if (end != LinkEnd::duplicate && !hung_up && link.proxy_target.empty()) {
-    discovery_.remember(now_, peer, address_of(link));
+    discovery_.remember(now_, peer, address_of(link), link.conn_uid);
   }
   request_routes();
   if (end == LinkEnd::duplicate) {

@@ -135,7 +135,8 @@ void Node::cancel_unneeded_handshakes() {
   std::vector<LinkId> unneeded;
   for (const auto& [id, link] : links_.all()) {
     if (link.outbound && link.stream && !link.ready && link.proxy_target.empty() &&
-        connector_.is_direct(link.remote) && !discovery_.found().contains(link.remote) &&
+        !link.beside.known() && !link.checks.known() && connector_.is_direct(link.remote) &&
+        !discovery_.found().contains(link.remote) &&
         is_unneeded_target(link.remote, PeerName(), false)) {
       unneeded.push_back(id);
     }

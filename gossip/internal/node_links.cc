@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Life of the node's links: from accept or dial through the introduction into the connection table.
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
+#include "gossip/address_choice.h"
 #include "gossip/envelope_wire.h"
 #include "gossip/internal/node_limits.h"
 #include "gossip/node.h"
@@ -61,6 +61,8 @@ void Node::on_dialled(TimePoint now, LinkId id, Endpoint local, Effects& out) {
   auto* link = links_.find(id);
   if (link == nullptr || !link->outbound || link->stream) return;
   link->local = local;
+  if (!name_predecessor(*link))
+    return close_link(id, {.reason = "the peer's connection works", .end = LinkEnd::spare});
   open_stream(*link);
 }
 
@@ -77,6 +79,11 @@ void Node::on_dial_error(TimePoint now, LinkId id, std::string_view reason, Link
 
 void Node::give_up_dial(const PeerLink& link, std::string_view reason, LinkCause cause) {
   if (link.called_back) return end_call_back(*links_.take(link.id));
+  if (link.checks.known()) {
+    log(LogLevel::debug, link, "address check failed: " + std::string(reason));
+    on_check_failed({.peer = link.checks, .at = link.remote}, false);
+    return (void)links_.take(link.id);
+  }
   const bool news =
       connector_.on_dial_failed(now_, link.remote, reason, book_.has(link.remote), cause);
   log(news ? LogLevel::info : LogLevel::debug, link, "dial failed: " + std::string(reason));
@@ -129,6 +136,7 @@ void Node::on_overlay_established(TimePoint now, LinkId id, Effects& out) {
   if (link == nullptr || !link->ready || link->established) return;
   link->established = true;
   remember_address(*link);
+  keep_public_address(*link);
   request_routes();
   exchange_.on_established(now, link->theirs->name);
   carry_out_topology();
@@ -194,6 +202,7 @@ void Node::on_introduced(PeerLink& link, const FeatureMap& features) {
   link.rings = link.delta && channels_.owns(Channel::ipam) && link.theirs->rings;
   link.conn_uid = link.conn_id ^ link.theirs->conn_id;
   if (link.outbound) book_.on_answer(link.theirs->name, link.remote);
+  if (link.outbound) target_peers_.on_answer(link.remote, link.theirs->name);
   if (auto refused = refuse(link, *link.theirs)) {
     return close_link(link.id, *refused);
   }
@@ -216,6 +225,7 @@ void Node::on_admitted(LinkId id) {
   carry_out_trust();
   if (links_.find(id) == nullptr) return;
   PeerLink& link = *links_.find(id);
+  if (finish_check(link)) return;
   link.stream->limit_messages(kMessageMax);
   const bool joining = config_.secrets.empty() && members().document().number == 0;
   if (link.stream->encrypted() && joining && !link.theirs->options.empty()) {
@@ -243,8 +253,9 @@ std::optional<LinkEnding> Node::refuse(PeerLink& link, const Introduction& their
                                 " has our host key: its state file is a copy of ours; run 'weave "
                                 "reset --copy' there"};
   }
-  if (!link.accept_new && !discovery_.remembers(theirs.name, link.remote) &&
-      !book_.has(theirs.name, link.remote) && topology_.find(theirs.name) == nullptr) {
+  if (!link.accept_new && link.beside != theirs.name &&
+      !discovery_.remembers(theirs.name, link.remote) && !book_.has(theirs.name, link.remote) &&
+      topology_.find(theirs.name) == nullptr) {
     return LinkEnding{.reason = "Found unknown remote name: " + theirs.name.text() + " at " +
                                 link.remote.text()};
   }
@@ -252,36 +263,39 @@ std::optional<LinkEnding> Node::refuse(PeerLink& link, const Introduction& their
 }
 
 bool Node::make_room(PeerLink& link) {
-  auto peer = link.theirs->name;
-  if (auto* other = links_.neighbour(peer)) {
-    bool restarted = link.theirs->uid != other->theirs->uid;
-    const bool elsewhere = link.remote.ip != other->remote.ip &&
-                           !discovery_.lan().is_one_host(peer, link.remote.ip, other->remote.ip);
-    if (restarted && elsewhere && !other->silent) {
-      refuse_double(link, *other);
-      return false;
-    }
-    auto reason = "Multiple connections to " + display_name(peer, link.theirs->nickname) +
-                  " added to " + display_name(config_.name, config_.nickname);
-    // After a restart the peer cannot be at the other end of the old link, and one that has gone
-    // silent it has most likely given up. Otherwise a link within the LAN is preferred, if UDP
-    // works there.
-    const auto rank = [&](const PeerLink& one) {
-      return std::tuple(should_return_to_public(one),
-                        !discovery_.lan().is_near(peer, one.remote.ip), one.conn_uid);
-    };
-    bool wins = restarted || other->silent || is_redial(link, *other, config_.extra_port, now_) ||
-                rank(link) < rank(*other);
-    // Equal numbers mean that something is badly wrong: close both.
-    if (wins || link.conn_uid == other->conn_uid) {
-      close_link(other->id, LinkEnding{.reason = reason, .end = LinkEnd::duplicate});
-    }
-    if (!wins) {
-      close_link(link.id, LinkEnding{.reason = reason, .end = LinkEnd::duplicate});
-      return false;
-    }
+  const PeerName peer = link.theirs->name;
+  PeerLink* other = links_.neighbour(peer);
+  if (other == nullptr) return admit_at_limit(link);
+  const auto is_public_address_of = [&](const PeerLink& one, const PeerLink& inside) {
+    const auto outside = book_.public_address(peer, inside.remote.ip);
+    return outside && outside->ip == one.remote.ip;
+  };
+  PeerPaths::Newcomer newcomer{
+      .path = path_of(link),
+      .same_host = discovery_.lan().is_one_host(peer, link.remote.ip, other->remote.ip) ||
+                   is_public_address_of(link, *other) || is_public_address_of(*other, link),
+      .is_redial = is_redial(link, *other, config_.extra_port, now_)};
+  if (link.delta && link.theirs->replaces)
+    newcomer.replaces = link.outbound ? link.replaces : *link.theirs->replaces;
+  const Keep keep = choose_address({.current = path_of(*other), .newcomer = newcomer}).keep;
+  if (keep == Keep::current_of_two_hosts) {
+    refuse_double(link, *other);
+    return false;
   }
-  return admit_at_limit(link);
+  const LinkEnding duplicate{.reason = "Multiple connections to " +
+                                       display_name(peer, link.theirs->nickname) + " added to " +
+                                       display_name(config_.name, config_.nickname),
+                             .end = LinkEnd::duplicate};
+  if (keep == Keep::newcomer && other->silent) {
+    const std::string reason = "no answer; replaced by the connection at " + link.remote.text();
+    log(LogLevel::info, *other, reason);
+    close_link(other->id, {.reason = reason, .end = LinkEnd::duplicate});
+  } else if (keep != Keep::current) {
+    close_link(other->id, duplicate);
+  }
+  if (keep == Keep::newcomer) return admit_at_limit(link);
+  close_link(link.id, duplicate);
+  return false;
 }
 
 // Two hosts have one name, or one host has moved. The first link stays as long as it answers.

@@ -4,6 +4,7 @@
 
 #include "gossip/envelope_wire.h"
 #include "gossip/internal/node_limits.h"
+#include "gossip/link_problem.h"
 #include "gossip/node.h"
 
 namespace weft::gossip {
@@ -100,6 +101,54 @@ bool Node::reachable(PeerName peer) const {
          peer == config_.name;
 }
 
+Whereabouts Node::whereabouts(const LinkStatus& link,
+                              const std::map<Endpoint, PeerName>& beside) const {
+  if (link.link) return {};
+  if (!link.outbound) {
+    return {.within_reach = link.peer != config_.name && within_reach(link.address, link.peer),
+            .partial_mesh = discovery_.is_partial()};
+  }
+  const auto dialed_for = beside.find(link.address);
+  if (link.target.empty()) {
+    return {
+        .guessed = discovery_.is_from_book(link.address) || discovery_.lan().is_guess(link.address),
+        .beside = dialed_for != beside.end()};
+  }
+  auto peers = target_peers_.peers_at(link.target, link.address.ip);
+  // A peer that has only ever dialed us has not answered at its public address.
+  if (peers.empty() && dialed_for != beside.end() &&
+      discovery_.lan().last_public_address(dialed_for->second) == link.address) {
+    peers.push_back(dialed_for->second);
+  }
+  return {.peer_connected = !peers.empty() && std::ranges::all_of(peers, [this](PeerName peer) {
+            return links_.table().contains(peer);
+          })};
+}
+
+std::vector<LinkStatus> Node::listed_links(TimePoint now) const {
+  std::vector<LinkStatus> all;
+  for (const auto* link : links_.connections()) {
+    all.push_back(status_of(*link, trust_));
+    const auto outside = public_address(*link);
+    all.back().has_public_address = outside && may_dial(*outside) && has_left_public_address(*link);
+  }
+  connector_.report(all);
+  failed_inbound_.report(now, all);
+  auto beside = dials_beside();
+  for (const auto& [id, link] : links_.all()) {
+    if (!link.ready && links_.table().contains(link.beside))
+      beside.emplace(link.remote, link.beside);
+  }
+  std::erase_if(
+      all, [&](const LinkStatus& link) { return !is_listed(link, whereabouts(link, beside)); });
+  for (LinkStatus& link : all) {
+    if (!link.at_limit || !link.outbound) continue;
+    const PeerName peer = link.peer.known() ? link.peer : discovery_.peer_at(link.address);
+    link.at_limit = routes_.unicast().contains(peer);
+  }
+  return all;
+}
+
 MeshStatus Node::status(TimePoint now, Detail detail) const {
   MeshStatus status{.name = config_.name,
                     .nickname = config_.nickname,
@@ -127,33 +176,7 @@ MeshStatus Node::status(TimePoint now, Detail detail) const {
   for (const auto& [name, record] : topology_.peers()) {
     if (name != config_.name) add_peer(record);
   }
-  for (const auto* link : links_.connections())
-    status.links.push_back(status_of(*link, trust_));
-  connector_.report(status.links);
-  // A remembered or guessed address at which nothing answers is no problem.
-  std::erase_if(status.links, [this](const LinkStatus& link) {
-    return !link.link && link.target.empty() && !link.greeted &&
-           (discovery_.is_from_book(link.address) || discovery_.lan().is_guess(link.address));
-  });
-  // Nor is the public address of a peer that is connected by its private one.
-  for (const auto* link : links_.connections()) {
-    if (!should_return_to_public(*link)) continue;
-    std::erase_if(status.links, [outside = public_address(*link)](const LinkStatus& dial) {
-      return !dial.link && dial.address == outside;
-    });
-  }
-  failed_inbound_.report(now, status.links);
-  // A refusal is forgotten when that host connects. In a partial mesh it may join elsewhere
-  // instead, and a member's dial that timed out while we were stalled need not be repeated.
-  std::erase_if(status.links, [this](const LinkStatus& link) {
-    if (link.link || link.outbound || link.at_limit || link.peer == config_.name) return false;
-    return (discovery_.is_partial() || link.hung_up) && within_reach(link.address, link.peer);
-  });
-  for (LinkStatus& link : status.links) {
-    if (!link.at_limit || !link.outbound) continue;
-    const PeerName peer = link.peer.known() ? link.peer : discovery_.peer_at(link.address);
-    link.at_limit = routes_.unicast().contains(peer);
-  }
+  status.links = listed_links(now);
   for (const auto& [peer, since] : unrouted_since_) {
     const bool lasts = now - since >= kUnroutedShownAfter;
     if (lasts && !links_.table().contains(peer)) status.unrouted.push_back(peer);

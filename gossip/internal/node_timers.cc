@@ -64,6 +64,8 @@ void Node::on_timer(Timer timer) {
       return;
     case Timer::discovery:
       return run_connector_now();
+    case Timer::address_checks:
+      return run_checks();
     case Timer::count:
       return;
   }
@@ -208,17 +210,21 @@ void Node::run_connector() {
                               .plan = plan_});
     cancel_unneeded_handshakes();
   }
-  auto plan = connector_.plan(now_, surroundings());
+  const Connector::Surroundings around = surroundings();
+  auto plan = connector_.plan(now_, around);
   timers_.cancel(Timer::connector);
   if (const auto next = earliest(connector_.next_deadline(), discovery_.next_deadline()))
     timers_.arm(Timer::connector, std::max(*next, now_ + kConnectorPause));
   for (auto& host : plan.resolve)
     out_->emplace_back(Resolve{std::move(host)});
   for (auto to : plan.dial) {
-    const auto& link = links_.add({.outbound = true,
-                                   .remote = to,
-                                   .proxy_target = connector_.proxy_target(to),
-                                   .accept_new = connector_.is_direct(to)});
+    const auto beside = around.beside.find(to);
+    const auto& link =
+        links_.add({.outbound = true,
+                    .remote = to,
+                    .proxy_target = connector_.proxy_target(to),
+                    .accept_new = connector_.is_direct(to),
+                    .beside = beside == around.beside.end() ? PeerName() : beside->second});
     out_->emplace_back(Dial{link.id, to, link.proxy_target});
   }
 }
@@ -228,7 +234,8 @@ Connector::Surroundings Node::surroundings() const {
       .connections = links_.table().size(),
       .discovered = &discovery_.found(),
       .within_reach = [this](Endpoint at, PeerName peer) { return within_reach(at, peer); },
-      .order = config_.name.value()};
+      .order = config_.name.value(),
+      .beside = dials_beside()};
   if (discovery_.is_partial()) {
     around.is_unneeded = [this](Endpoint at, PeerName peer, bool refused) {
       return is_unneeded_target(at, peer, refused);
@@ -238,12 +245,6 @@ Connector::Surroundings Node::surroundings() const {
     around.peers.insert(link->theirs->name);
     around.remotes.insert(link->remote);
     if (!link->outbound) around.inbound_ips.insert(link->remote.ip);
-    auto better = discovery_.shortcuts(link->theirs->name, link->remote.ip, book_);
-    const auto outside = should_return_to_public(*link) ? public_address(*link) : std::nullopt;
-    if (outside && config_.discovery) better.push_back(*outside);
-    for (const Endpoint at : better) {
-      if (!connector_.was_given_up(at)) around.shortcuts.push_back(at);
-    }
   }
   return around;
 }

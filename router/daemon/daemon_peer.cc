@@ -37,6 +37,7 @@ peer::PeerConfig Daemon::peer_config() {
                           .allocator = std::nullopt,
                           .nicknames = stored_.nicknames};
   config.address_book = stored_.address_book;
+  config.other_addresses = stored_.other_addresses;
   config.documents = stored_.documents;
   config.node.pods6 = mapping_of(options_).prefix();
   config.node.families = families();

@@ -22,6 +22,7 @@ void Output::clear() {
   answering.clear();
   lossy.clear();
   stalled.clear();
+  cut.clear();
   overdue.clear();
   in_use.clear();
   tcp_frames.clear();

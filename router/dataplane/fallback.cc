@@ -42,6 +42,9 @@ void Dataplane::run_check(TimePoint now, Link& link, Output& out) {
     });
   }
   if (!link.silent_since) return;
+  // A host that runs late itself would find all its links cut.
+  if (is_acknowledged_ && !is_acknowledged_(link.id) && health_.stretch(now) == 1)
+    out.cut.push_back(link.id);
   // Spare links have no other sign of life.
   for (const auto& other : links_) {
     const bool is_checked =

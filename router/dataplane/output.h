@@ -83,6 +83,7 @@ struct Output {
   std::vector<Answering> answering;                    // on_overlay_answering
   std::vector<std::pair<gossip::LinkId, bool>> lossy;  // on_overlay_lossy
   std::vector<gossip::LinkId> stalled;                 // on_overlay_stalled
+  std::vector<gossip::LinkId> cut;                     // on_overlay_cut, after `answering`
   std::vector<gossip::LinkId> overdue;                 // on_overlay_overdue
   std::vector<PeerName> in_use;                        // on_traffic
   std::vector<TcpFrames> tcp_frames;                   // send_overlay_frames, after `control`

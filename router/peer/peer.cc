@@ -49,7 +49,8 @@ Peer::Peer(PeerConfig config, Rng& rng)
       leases_(node_.name(), node_.topology().self().uid, node_.members().guests(),
               std::move(config.suspended)),
       nicknames_(std::move(config.nicknames)),
-      address_book_(std::move(config.address_book)) {
+      address_book_(std::move(config.address_book)),
+      other_addresses_(std::move(config.other_addresses)) {
   const ipam::MeshView& view = *this;
   reconcilers_.try_emplace(gossip::Channel::config, node_.name(), config_news_);
   if (config.names) {
@@ -78,7 +79,7 @@ void Peer::start(TimePoint now, const ipam::StoredAllocator& stored,
   }
   // Bad targets were refused when the options were parsed; stored ones were valid once.
   (void)on_mesh(now, out, &gossip::Node::connect, targets, true);
-  on_mesh(now, out, &gossip::Node::restore_addresses, address_book_);
+  on_mesh(now, out, &gossip::Node::restore_addresses, address_book_, other_addresses_);
   // No revision is this high, so the books are compared: the node may have dropped entries.
   book_revision_ = ~std::uint64_t{0};
   store_address_book(out);
@@ -261,12 +262,13 @@ std::uint64_t Peer::ring_id() const {
 }
 
 void Peer::store_address_book(PeerEffects& out) {
-  const gossip::AddressBook& book = node_.address_book();
-  if (!book_revision_ || *book_revision_ == book.revision()) return;
-  book_revision_ = book.revision();
-  if (book.entries() == address_book_) return;
-  address_book_ = book.entries();
-  out.store.emplace_back(StoreAddressBook{address_book_});
+  if (!book_revision_ || *book_revision_ == node_.addresses_revision()) return;
+  book_revision_ = node_.addresses_revision();
+  gossip::OtherAddresses other = node_.other_addresses();
+  if (node_.address_book().entries() == address_book_ && other == other_addresses_) return;
+  address_book_ = node_.address_book().entries();
+  other_addresses_ = std::move(other);
+  out.store.emplace_back(StoreAddressBook{address_book_, other_addresses_});
 }
 
 bool Peer::finds_differences(gossip::Channel channel) const {

@@ -39,8 +39,9 @@ struct PeerConfig {
     std::vector<StoreName> stored;  // by an earlier run
   };
   std::optional<Names> names{};
-  gossip::PeerAddresses address_book{};  // as StoreAddressBook had it last
-  std::vector<StoreConfig> documents{};  // the last of each kind
+  gossip::PeerAddresses address_book{};      // as StoreAddressBook had it last
+  gossip::OtherAddresses other_addresses{};  // likewise
+  std::vector<StoreConfig> documents{};      // the last of each kind
   // False: names and signed configuration travel as in versions without `names1` and `config1`.
   bool reconciliation = true;
   Leases::Suspended suspended{};
@@ -272,6 +273,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   std::optional<PodNews> pod_news_;             // without a ring nobody could be believed
   ipam::Nicknames nicknames_;                   // as they are stored
   gossip::PeerAddresses address_book_;          // as it is stored
+  gossip::OtherAddresses other_addresses_;      // likewise
   std::optional<std::uint64_t> book_revision_;  // of the last comparison; none before start()
   std::optional<NameNews> name_news_;
   std::optional<NameReplica> name_replica_;

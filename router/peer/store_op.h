@@ -31,6 +31,7 @@ struct StoreNicknames {  // of all other peers that own addresses
 };
 struct StoreAddressBook {
   gossip::PeerAddresses addresses;
+  gossip::OtherAddresses other{};
 };
 using StoreOp = std::variant<ipam::effect::StoreRing, ipam::effect::StoreOwned, StoreTargets,
                              trust::StoreDocument, trust::StoreMet, StoreNicknames, StoreName,

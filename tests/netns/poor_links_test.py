@@ -1,53 +1,22 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Real daemons on links that work, but poorly, and on networks with a near and a distant way."""
-import itertools
-import json
 import socket
 import time
 
 import released
 from harness import (FULL_SIZE, PREFIX, Transfer, check, lab, main, metric, netns, ping,
                      pod_address, require, running, state, status, wait_for, weave)
-from probes import is_clean
 from sites import sites
+from two_networks import (add_cable, advertised, connect_publicly, connection, drop_at_switch,
+                          has_condition, pods_talk, report, restart_both, uses)
 
 FULL_MTU = 1410
-
-
-def report(host):
-    return json.loads(weave(host, "report").stdout)
-
-
-def connection(host, other):
-    """The attributes and the address of an established connection; empty without one."""
-    for link in report(host)["Router"]["Connections"] or []:
-        if link["NickName"] == other and link["State"] == "established":
-            return link["Attrs"] | {"address": link["Address"].rpartition(":")[0]}
-    return {}
-
-
-def has_condition(host, code):
-    return metric(host, f'weft_condition.code="{code}"') > 0
-
-
-def pods_talk(*options):
-    return is_clean(state().pod("p1")["netns"], pod_address("p2"), *options, tries=3)
 
 
 def await_swift():
     require("the link uses swift", wait_for(
         "swift comes up", 20, lambda: connection("h1", "h2").get("name") == "swift"))
-
-
-def drop_at_switch(match):
-    netns.sh(*netns.command(f"{PREFIX}sw", "nft", "-f", "-"), stdin=f"""table bridge faulty {{
-  chain crossing {{
-    type filter hook forward priority 0
-    {match} drop
-  }}
-}}
-""")
 
 
 def _overload(bottleneck):
@@ -122,13 +91,6 @@ def dead_flow():
         check("pods talk over another source port", pods_talk())
 
 
-def add_cable(mtu, first="172.20.0.1", second="172.20.0.2"):
-    one, two = f"{PREFIX}h1", f"{PREFIX}h2"
-    netns.ip(one, f"link add eth1 mtu {mtu} up type veth peer name eth1 mtu {mtu} netns {two}",
-             f"addr add {first}/24 dev eth1")
-    netns.ip(two, f"addr add {second}/24 dev eth1", "link set eth1 up")
-
-
 def mtu_of_the_route():
     with running("--hosts", "2", "--password", "x", "--", "--mtu=8910"):
         await_swift()
@@ -140,33 +102,6 @@ def mtu_of_the_route():
         wait_for("jumbo frames pass over a second interface", 70,
                  lambda: connection("h1", "h2").get("mtu") == 8910 and pods_talk("-Mdo", "-s8000"))
         check("the advice is gone", not has_condition("h1", "links-narrower-than-bridge"))
-
-
-def restart_both():
-    for step in itertools.product(("stop", "start"), ("h1", "h2")):
-        lab(*step)
-
-
-def connect_publicly():
-    add_cable(1500, "192.0.2.1", "192.0.2.2")
-    for host in state().hosts():  # a provider's internal subnet, which leads to no other host
-        netns.ip(host.ns, "link add anchor up type veth",
-                 f"addr add 10.10.0.{host.name[1:]}/16 dev anchor")
-    weave("h1", "connect", "--replace")
-    weave("h2", "connect", "--replace", "192.0.2.1")
-    lab("cut", "h1", "h2")
-    restart_both()  # until then, they avoid the addresses that were replaced
-    wait_for("the hosts connect over their public addresses", 60, lambda: uses("192.0.2.1"))
-
-
-def uses(address):
-    link = connection("h2", "h1")
-    return link.get("address") == address and link["name"] == "swift" and pods_talk()
-
-
-def advertised():
-    return {link["Address"].rpartition(":")[0] for peer in report("h1")["Router"]["Peers"]
-            for link in peer["Connections"] or []}
 
 
 def private_second_interface():

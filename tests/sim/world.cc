@@ -90,6 +90,7 @@ peer::PeerConfig World::config_of(HostId id) {
                                                              .init = std::move(init),
                                                              .wall = wall_of(id)}};
   config.address_book = host.disk.address_book;
+  config.other_addresses = host.disk.other_addresses;
   config.documents = host.disk.documents;
   config.reconciliation = id >= options_.whole_states;
   if (options_.names) {
@@ -262,6 +263,7 @@ void World::store(HostId id, const std::vector<peer::StoreOp>& ops) {
       disk.targets = targets->targets;
     } else if (const auto* book = std::get_if<peer::StoreAddressBook>(&op)) {
       disk.address_book = book->addresses;
+      disk.other_addresses = book->other;
     } else if (const auto* document = std::get_if<peer::StoreConfig>(&op)) {
       disk.documents.push_back(*document);
     } else if (const auto* name = std::get_if<peer::StoreName>(&op)) {

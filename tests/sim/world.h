@@ -110,6 +110,7 @@ class World final : private Endpoints {
     std::vector<std::string> targets;
     std::map<std::string, peer::StoreName> names{};
     gossip::PeerAddresses address_book{};
+    gossip::OtherAddresses other_addresses{};
     std::vector<peer::StoreConfig> documents{};
   };
   struct Request {

@@ -363,6 +363,8 @@ void Engine::pass_on_events() {
   }
   for (const gossip::LinkId link : output_.stalled)
     on_mesh(&gossip::Node::on_overlay_stalled, link);
+  for (const gossip::LinkId link : output_.cut)
+    on_mesh(&gossip::Node::on_overlay_cut, link, mesh_->is_rerouted(link));
   for (const gossip::LinkId link : output_.overdue)
     on_mesh(&gossip::Node::on_overlay_overdue, link);
   for (const PeerName peer : output_.in_use)

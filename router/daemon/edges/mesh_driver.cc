@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/edges/mesh_driver.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <utility>
 #include <vector>
 
+#include "base/private_address.h"
 #include "router/daemon/edges/engine.h"
 #include "router/io/udp.h"
 
@@ -95,6 +97,14 @@ void MeshDriver::close_all() {
 bool MeshDriver::acknowledges(gossip::LinkId link) const {
   const auto stream = streams_.find(link);
   return stream != streams_.end() && stream->second->is_acknowledged();
+}
+
+bool MeshDriver::is_rerouted(gossip::LinkId link) const {
+  const auto stream = streams_.find(link);
+  // With --host, a new connection would have the same address.
+  if (stream == streams_.end() || !host_.ip.any()) return false;
+  const auto source = io::source_towards(stream->second->remote().ip);
+  return source && source != sources_.at(link);
 }
 
 std::optional<Duration> MeshDriver::min_round_trip(gossip::LinkId link) const {
@@ -188,6 +198,11 @@ void MeshDriver::on_interfaces_changed(std::string_view bridge) {
     closed = true;
   }
   if (closed || change.gained) engine_.on_mesh(&Node::on_network_change);
+  if (std::ranges::any_of(change.gone, [](const IpAddr& ip) {
+        return !is_private_address(ip) && !ip.link_local() && !ip.loopback();
+      })) {
+    engine_.on_mesh(&Node::on_public_address_lost);
+  }
 }
 
 void MeshDriver::resolve(const std::string& host) {
@@ -228,6 +243,8 @@ void MeshDriver::on_accepted(std::unique_ptr<io::TcpStream> stream) {
 void MeshDriver::adopt(gossip::LinkId link, std::unique_ptr<io::TcpStream> stream) {
   io::TcpStream& started = *stream;
   streams_[link] = std::move(stream);
+  std::erase_if(sources_, [this](const auto& one) { return !streams_.contains(one.first); });
+  sources_[link] = io::source_towards(started.remote().ip);
   started.start({
       .on_data =
           [this, link](ByteView bytes) {

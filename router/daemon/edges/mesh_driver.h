@@ -38,6 +38,8 @@ class MeshDriver {
   }
   // Whether the peer's kernel acknowledges what is sent on the link.
   bool acknowledges(gossip::LinkId link) const;
+  // Whether the route to the peer has another source address than when the link began.
+  bool is_rerouted(gossip::LinkId link) const;
   // See io::TcpStream.
   std::optional<Duration> min_round_trip(gossip::LinkId link) const;
   void set_patient(gossip::LinkId link, bool patient);
@@ -62,6 +64,8 @@ class MeshDriver {
   Engine& engine_;
   Endpoint host_;
   std::map<gossip::LinkId, std::unique_ptr<io::TcpStream>> streams_;
+  // Of the routes, when the streams began. A socket's own address may be a floating one.
+  std::map<gossip::LinkId, std::optional<IpAddr>> sources_;
   std::map<gossip::LinkId, Endpoint> dialling_;
   std::vector<std::unique_ptr<io::TcpListener>> listeners_;
   std::optional<ProxyDialer> proxy_;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The table of the state file with the peers' last addresses. Older weavers leave it alone.
+// The tables of the state file with the peers' addresses. Older weavers leave them alone.
 #pragma once
 
 #include "router/daemon/state/sqlite.h"
@@ -8,7 +8,7 @@
 namespace weft::daemon {
 
 // Rows that cannot be parsed are skipped: gossip brings those addresses again.
-Result<gossip::PeerAddresses> read_address_book(sqlite3* db);
+Result<peer::StoreAddressBook> read_address_book(sqlite3* db);
 bool put_address_book(sqlite3* db, const peer::StoreAddressBook& stored);
 
 }  // namespace weft::daemon

@@ -137,7 +137,8 @@ class Store::Core {
     state.nicknames = std::move(*nicknames);
     auto book = read_address_book(handle());
     if (!book) return book.error();
-    state.address_book = std::move(*book);
+    state.address_book = std::move(book->addresses);
+    state.other_addresses = std::move(book->other);
     auto documents = read_config_documents(handle());
     if (!documents) return documents.error();
     state.documents = std::move(*documents);

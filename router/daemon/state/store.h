@@ -67,6 +67,7 @@ struct StoredState {
   trust::StoredTrust trust;
   ipam::Nicknames nicknames;  // of other hosts that own addresses
   gossip::PeerAddresses address_book;
+  gossip::OtherAddresses other_addresses;
   std::vector<peer::StoreName> names;
   std::vector<peer::StoreConfig> documents;
   NameServerSwitch name_server;

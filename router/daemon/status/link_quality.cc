@@ -23,7 +23,9 @@ struct MeasuredPath {
   std::optional<Duration> round_trip{};
   std::optional<unsigned> lost_percent{};
   swift::HeavyLoss heavy_loss = swift::HeavyLoss::none;
+  bool lasting_loss = false;
   bool is_private = false;
+  bool has_public_address = false;
 };
 using MeasuredPaths = std::map<PeerName, MeasuredPath>;
 
@@ -40,13 +42,16 @@ MeasuredPaths measured_paths(const Snapshot& snapshot) {
     path.round_trip = swift->round_trip;
     path.lost_percent = swift->lost_percent;
     path.heavy_loss = swift->heavy_loss;
+    path.lasting_loss = swift->lasting_loss;
+    path.has_public_address = link.has_public_address;
   }
   for (const dataplane::RelayedPeer& host : snapshot.relayed) {
     if (!host.direct) continue;
     out[host.peer] = {.mtu = host.direct->mtu,
                       .round_trip = host.direct->round_trip,
                       .lost_percent = host.direct->lost_percent,
-                      .heavy_loss = host.direct->heavy_loss};
+                      .heavy_loss = host.direct->heavy_loss,
+                      .lasting_loss = host.direct->lasting_loss};
   }
   return out;
 }
@@ -87,6 +92,25 @@ void add_heavy_loss(const Snapshot& snapshot, const MeasuredPaths& paths, Condit
   append_some(out, std::move(found), "paths keep losing packets");
 }
 
+void add_lasting_loss(const Snapshot& snapshot, const MeasuredPaths& paths, Conditions& out) {
+  Conditions found;
+  for (const auto& [peer, path] : paths) {
+    // Beside the problem, only the way back to the public addresses is news.
+    const bool heavy = path.heavy_loss != swift::HeavyLoss::none;
+    if (heavy ? !path.has_public_address : !path.lasting_loss) continue;
+    const std::string fix =
+        path.has_public_address
+            ? "it uses a private network; to stay on the public addresses, block TCP and UDP "
+              "port " +
+                  std::to_string(snapshot.mesh.port) + " on that network, on both hosts"
+            : "look for an overloaded or faulty line, and measure it with weave ping";
+    found.push_back(Condition::advice("packet-loss"_code,
+                                      path_label(snapshot, peer) + " keeps losing packets; " + fix,
+                                      peer.text()));
+  }
+  append_some(out, std::move(found), "paths lose packets");
+}
+
 void add_narrow_links(const Snapshot& snapshot, const MeasuredPaths& paths, Conditions& out) {
   int mtu = 0;
   for (const auto& [peer, path] : paths)
@@ -116,6 +140,7 @@ void add_quality_conditions(const Snapshot& snapshot, Conditions& out) {
   const MeasuredPaths paths = measured_paths(snapshot);
   add_small_mtus(snapshot, paths, out);
   add_heavy_loss(snapshot, paths, out);
+  add_lasting_loss(snapshot, paths, out);
   add_narrow_links(snapshot, paths, out);
 }
 

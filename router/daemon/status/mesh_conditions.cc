@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "gossip/link_problem.h"
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/hosts_format.h"
 #include "router/daemon/status/ipam_format.h"
@@ -24,12 +25,6 @@ constexpr std::chrono::seconds kVanishTime{15};
 const health::Host* listed_host(const Snapshot& snapshot, PeerName peer) {
   const auto host = std::ranges::lower_bound(snapshot.hosts, peer, {}, &health::Host::name);
   return host != snapshot.hosts.end() && host->name == peer ? &*host : nullptr;
-}
-
-// A connection to ourselves is refused at both ends, which is no fault. But while another host has
-// our name too, a refused link of that name may be that host's.
-bool is_self(const Snapshot& snapshot, const gossip::LinkStatus& link) {
-  return link.peer == snapshot.mesh.name && snapshot.mesh.colliding_name != snapshot.mesh.name;
 }
 
 // What helps a host that has no secret in common with us: with an earlier one, or with another
@@ -129,38 +124,9 @@ void add_join_policy(const Snapshot& snapshot, Conditions& out) {
   out.back().secondhand = true;
 }
 
-// Whether the sentence on another thing says it all.
-bool is_told(const gossip::MeshStatus& mesh, const gossip::LinkStatus& link) {
-  if (mesh.revoked && link.cause == gossip::LinkCause::revoked) return true;
-  return mesh.name_collision && link.cause == gossip::LinkCause::name_collision;
-}
-
-// Nobody was refused. The dialer may have been switched off, and otherwise reports it itself.
-bool dialer_left(const gossip::LinkStatus& link) {
-  return link.hung_up && link.cause == gossip::LinkCause::other;
-}
-
-// The host that we dial may also dial us.
-bool is_target(const gossip::MeshStatus& mesh, const gossip::LinkStatus& refused) {
-  return std::ranges::any_of(mesh.links, [&](const gossip::LinkStatus& link) {
-    return link.outbound && !link.target.empty() && !link.retry_never &&
-           link.address.ip == refused.address.ip && link.error == refused.error;
-  });
-}
-
-// The peer that answers at the target has dialed us. The target is still dialed if it is
-// remembered as the address of another peer, as after a reinstallation.
-bool is_connected_inbound(const gossip::MeshStatus& mesh, const gossip::LinkStatus& target) {
-  return target.outbound && !target.link && target.answered &&
-         std::ranges::any_of(mesh.links, [&](const gossip::LinkStatus& link) {
-           return link.link && !link.outbound && link.peer == target.peer &&
-                  link.address.ip == target.address.ip;
-         });
-}
-
 // Nothing answers at the target, and it is the address of a host that is known to be absent.
 bool leads_to_absent_host(const Snapshot& snapshot, const gossip::LinkStatus& link) {
-  if (link.greeted) return false;
+  if (link.greeted || link.target.empty()) return false;
   const std::string address = link.address.ip.text();
   return std::ranges::any_of(snapshot.hosts, [&](const health::Host& host) {
     return host.presence != health::Presence::online && host.permanent() && host.address == address;
@@ -190,42 +156,47 @@ bool add_links(const Snapshot& snapshot, Conditions& out) {
   Conditions targets, pending, refused;
   bool waits = false;
   for (const gossip::LinkStatus& link : mesh.links) {
-    if (link.state == LinkState::established || link.at_limit || is_new_shortcut(snapshot, link) ||
-        is_connected_inbound(mesh, link) ||
-        (link.state == LinkState::pending && is_vanishing(snapshot, link.peer))) {
-      continue;
-    }
+    if (link.state == LinkState::established) continue;
     const LinkText words = describe(snapshot, link);
-    if (words.reason.empty() || words.spare || is_told(mesh, link) || dialer_left(link)) continue;
+    const bool absent = leads_to_absent_host(snapshot, link);
+    const gossip::Circumstances around{.overlay_waits = !words.reason.empty(),
+                                       .spare = words.spare,
+                                       .just_started = snapshot.uptime < kFirstHeartbeats,
+                                       .relayed = is_new_shortcut(snapshot, link),
+                                       .vanishing = is_vanishing(snapshot, link.peer),
+                                       .awaited = absent && snapshot.uptime < kStartGrace};
     const std::string address = address_text(link);
     const std::string subject = link.address.ip.any() ? address : link.address.ip.text();
-    if (link.state == LinkState::pending && snapshot.uptime < kFirstHeartbeats) {
-      waits = true;
-    } else if (link.state == LinkState::pending) {
-      pending.push_back(Condition::problem("connection-pending"_code,
-                                           "the connection with " +
-                                               peer_label(link.peer, link.nickname) + " at " +
-                                               address + " carries no data yet: " + words.reason,
-                                           subject));
-      pending.back().secondhand = is_listed_unreachable(snapshot, link.peer);
-    } else if (!link.target.empty() && !link.retry_never) {
-      const bool absent = leads_to_absent_host(snapshot, link);
-      if (absent && snapshot.uptime < kStartGrace) {
+    switch (gossip::problem_of(link, mesh, around)) {
+      case gossip::LinkProblem::none:
+        break;
+      case gossip::LinkProblem::not_yet:
         waits = true;
-        continue;
+        break;
+      case gossip::LinkProblem::pending:
+        pending.push_back(Condition::problem("connection-pending"_code,
+                                             "the connection with " +
+                                                 peer_label(link.peer, link.nickname) + " at " +
+                                                 address + " carries no data yet: " + words.reason,
+                                             subject));
+        pending.back().secondhand = is_listed_unreachable(snapshot, link.peer);
+        break;
+      case gossip::LinkProblem::target_unreachable: {
+        std::string target = printable(link.target);
+        if (target != address) target += " (" + address + ")";
+        targets.push_back(Condition::problem("target-unreachable"_code,
+                                             "direct peer " + target + " is not connected: " +
+                                                 words.reason + advice_on(link.refused_secret),
+                                             subject));
+        targets.back().secondhand = absent;
+        break;
       }
-      std::string target = printable(link.target);
-      if (target != address) target += " (" + address + ")";
-      targets.push_back(Condition::problem("target-unreachable"_code,
-                                           "direct peer " + target + " is not connected: " +
-                                               words.reason + advice_on(link.refused_secret),
-                                           subject));
-      targets.back().secondhand = absent;
-    } else if (!link.outbound && !is_self(snapshot, link) && !is_target(mesh, link)) {
-      refused.push_back(Condition::problem("connection-refused"_code,
-                                           "a connection from " + subject + " was refused: " +
-                                               words.reason + advice_on(link.refused_secret),
-                                           subject));
+      case gossip::LinkProblem::refused:
+        refused.push_back(Condition::problem("connection-refused"_code,
+                                             "a connection from " + subject + " was refused: " +
+                                                 words.reason + advice_on(link.refused_secret),
+                                             subject));
+        break;
     }
   }
   append_some(out, std::move(pending), "connections carry no data yet");

@@ -28,7 +28,7 @@ PeerAddresses book_of(Mesh& mesh, unsigned i) {
 
 void boot(Mesh& mesh, unsigned i, const PeerAddresses& book, const HostOptions& options = {}) {
   mesh.start(i, options);
-  mesh.act(i, [&](Node& node, Effects& out) { node.restore_addresses(mesh.now(), book, out); });
+  mesh.act(i, [&](Node& node, Effects& out) { node.restore_addresses(mesh.now(), book, {}, out); });
 }
 
 PeerAddresses hosts(std::initializer_list<unsigned> numbers) {

@@ -127,6 +127,24 @@ TEST_CASE("intro: only a peer that advertises flood1 reads flood marks") {
   CHECK(std::get<Introduction>(read_introduction(to_features(ours))).flood_marks);
 }
 
+TEST_CASE("intro: a dialer names the link that it replaces, or says that it only checks") {
+  auto ours = host(1);
+  CHECK_FALSE(std::get<Introduction>(read_introduction(to_features(ours))).replaces);
+  ours.replaces = 0;
+  ours.is_check = true;
+  CHECK(to_features(ours).at("WeftExtensions") == "replaces=0 check1");
+  CHECK(std::get<Introduction>(read_introduction(to_features(ours))).is_check);
+  ours.replaces = UINT64_MAX;
+  ours.is_check = false;
+  auto features = to_features(ours);
+  CHECK(features.at("WeftExtensions") == "replaces=18446744073709551615");
+  CHECK(std::get<Introduction>(read_introduction(features)).replaces == UINT64_MAX);
+  for (const char* bad : {"", "x", "-1", "18446744073709551616"}) {
+    features["WeftExtensions"] = "replaces=" + std::string(bad);
+    CHECK_FALSE(std::get<Introduction>(read_introduction(features)).replaces);
+  }
+}
+
 TEST_CASE("intro: the prefix of pods is told only if there is one, and ignored if malformed") {
   auto ours = host(1);
   ours.delta = true;

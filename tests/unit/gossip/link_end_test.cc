@@ -7,22 +7,23 @@ namespace link_end_test {
 
 using namespace weft::gossip;
 
-TEST_CASE("link end: each end of a dialed link has its retry, its report and its log level") {
+TEST_CASE("link end: each end of a dialed link has its retry and its log level") {
   struct Row {
     LinkEnd end = LinkEnd::failed;
     EndDecision expected;
   };
   constexpr Retry kLater = Retry::after_back_off;
-  // The columns are: retry, address refused, address unusable, counted, reported, logged.
-  for (const Row& row : {Row{LinkEnd::failed, {kLater, true, false, true, true, true}},
-                         Row{LinkEnd::closed_by_peer, {kLater, true, false, true, true, true}},
-                         Row{LinkEnd::peer_at_limit, {kLater, true, false, true, true, true}},
-                         Row{LinkEnd::at_limit, {kLater, true, false, true, true, true}},
-                         Row{LinkEnd::own_address, {Retry::never, true, false, false, true, true}},
-                         Row{LinkEnd::duplicate, {kLater, false, false, true, true, false}},
-                         Row{LinkEnd::no_overlay, {Retry::at_once, false, true, true, true, true}},
-                         Row{LinkEnd::abandoned, {kLater, false, false, true, true, true}},
-                         Row{LinkEnd::spare, {kLater, false, false, false, false, true}}}) {
+  // The columns are: retry, address refused, address unusable, counted, logged.
+  for (const Row& row : {Row{LinkEnd::failed, {kLater, true, false, true, true}},
+                         Row{LinkEnd::closed_by_peer, {kLater, true, false, true, true}},
+                         Row{LinkEnd::peer_at_limit, {kLater, true, false, true, true}},
+                         Row{LinkEnd::at_limit, {kLater, true, false, true, true}},
+                         Row{LinkEnd::own_address, {Retry::never, true, false, false, true}},
+                         Row{LinkEnd::duplicate, {kLater, false, false, true, false}},
+                         Row{LinkEnd::no_overlay, {Retry::at_once, false, true, true, true}},
+                         Row{LinkEnd::abandoned, {kLater, false, false, true, true}},
+                         Row{LinkEnd::checked, {kLater, false, false, false, false}},
+                         Row{LinkEnd::spare, {kLater, false, false, false, true}}}) {
     CAPTURE(row.end);
     CHECK(decide_end(row.end, {.outbound = true, .stage = LinkStage::admitted}) == row.expected);
     for (const LinkStage stage : {LinkStage::opened, LinkStage::established})
@@ -30,33 +31,8 @@ TEST_CASE("link end: each end of a dialed link has its retry, its report and its
   }
 }
 
-TEST_CASE("link end: an inbound link is reported only up to the stage at which it is a refusal") {
-  struct Row {
-    LinkEnd end;
-    LinkStage last_reported;
-  };
-  constexpr LinkStage kNever = LinkStage::opened;
-  for (const Row& row : {Row{LinkEnd::failed, LinkStage::established},
-                         Row{LinkEnd::at_limit, LinkStage::established},
-                         Row{LinkEnd::no_overlay, LinkStage::admitted},
-                         Row{LinkEnd::closed_by_peer, LinkStage::greeted},
-                         Row{LinkEnd::peer_at_limit, LinkStage::greeted},
-                         Row{LinkEnd::own_address, kNever}, Row{LinkEnd::duplicate, kNever},
-                         Row{LinkEnd::evicted, kNever}, Row{LinkEnd::abandoned, kNever}}) {
-    for (const LinkStage stage :
-         {LinkStage::greeted, LinkStage::admitted, LinkStage::standby, LinkStage::established}) {
-      CAPTURE(row.end);
-      CAPTURE(stage);
-      CHECK(decide_end(row.end, {.stage = stage}).reported == (stage <= row.last_reported));
-      CHECK_FALSE(decide_end(row.end, {.stage = stage, .unwelcome = true}).reported);
-    }
-  }
-}
-
-TEST_CASE("link end: a peer that had stopped answering is redialed at once, and was not refused") {
-  EndedLink link{.stage = LinkStage::established, .silent = true};
-  CHECK_FALSE(decide_end(LinkEnd::failed, link).reported);
-  link.outbound = true;
+TEST_CASE("link end: a peer that had stopped answering is redialed at once") {
+  const EndedLink link{.outbound = true, .stage = LinkStage::established, .silent = true};
   CHECK(decide_end(LinkEnd::failed, link).retry == Retry::at_once);
 }
 

@@ -72,6 +72,9 @@ inline Endpoint address_of(unsigned host, std::uint16_t port = 6783) {
 inline Endpoint private_address_of(unsigned host) {
   return {Ipv4Addr{172U << 24 | 31U << 16 | host}, 6783};
 }
+inline Endpoint public_address_of(unsigned host, unsigned network = 18) {
+  return {Ipv4Addr{198U << 24 | network << 16 | host}, 6783};
+}
 inline PeerName name_of(unsigned host) {
   return PeerName::from_u48(std::uint64_t{0x7a} << 40 | host);
 }
@@ -137,6 +140,8 @@ class Mesh {
   std::map<std::string, std::vector<Endpoint>> names;  // the DNS
   // Where nobody answers any more. A host has all addresses that end like its own.
   std::set<IpAddr> dead;
+  std::set<IpAddr> broken;  // the same, and the links that were dialed there carry nothing
+  std::map<unsigned, IpAddr> public_sources;  // where that is not public_address_of()
 
   Host& start(unsigned i, HostOptions options = {}, const std::vector<std::string>& targets = {}) {
     hosts_[i] = std::make_unique<Host>(i, options, rng_);
@@ -258,6 +263,7 @@ class Mesh {
   };
   struct Wire {
     End ends[2];  // the dialler first
+    IpAddr to{};
   };
   using WireId = std::uint64_t;
 
@@ -348,17 +354,20 @@ class Mesh {
     auto fail = [&](const char* reason) {
       act(from, [&](Node& node, Effects& out) { node.on_dial_failed(now_, link, reason, out); });
     };
-    if (is_cut(from, j) || dead.contains(to.ip)) return fail("connection timed out");
+    if (is_cut(from, j) || dead.contains(to.ip) || broken.contains(to.ip))
+      return fail("connection timed out");
     if (!up(j) || to.port != 6783) return fail("connection refused");
     auto local = address_of(from, static_cast<std::uint16_t>(32768 + rng_.below(20000)));
     // A dial within the private network 172.31/16 also comes from there.
     if (to.ip == private_address_of(j).ip) local.ip = private_address_of(from).ip;
+    if (to.ip.last_32_bits().value >> 24 == 198)
+      local.ip = public_sources.try_emplace(from, public_address_of(from).ip).first->second;
     const WireId id = ++last_wire_;
     std::optional<LinkId> accepted;
     act(j, [&](Node& node, Effects& out) {
       accepted = node.on_accept(now_, to, local, out);
       if (!accepted) return;
-      wires_[id] = Wire{{{from, link}, {j, *accepted}}};
+      wires_[id] = Wire{{{from, link}, {j, *accepted}}, to.ip};
       by_end_[{from, link}] = id;
       by_end_[{j, *accepted}] = id;
     });
@@ -377,6 +386,7 @@ class Mesh {
       if (found == wires_.end() || is_cut(found->second.ends[0].host, found->second.ends[1].host)) {
         return;
       }
+      if (broken.contains(found->second.to)) return;
       auto end = found->second.ends[side];
       std::size_t split = rng_.below(bytes.size() + 1);
       for (auto piece : {ByteView(bytes).first(split), ByteView(bytes).subspan(split)}) {
@@ -389,6 +399,7 @@ class Mesh {
     const auto& wire = wires_.at(id);
     auto other = wire.ends[wire.ends[0].host == by && wire.ends[0].link == link ? 1 : 0];
     by_end_.erase({by, link});
+    if (broken.contains(wire.to)) return;
     at(latency, [this, id, other] {
       if (wires_.erase(id) == 0) return;
       if (by_end_.erase({other.host, other.link}) == 0) return;

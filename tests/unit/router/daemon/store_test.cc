@@ -266,8 +266,12 @@ TEST_CASE("state writer: the end: what was not written yet is, the address book 
   const gossip::PeerAddresses book{{kName, {*IpAddr::parse("fd99::1"), 443}},
                                    {PeerName::from_u48(4), {*IpAddr::parse("10.0.0.4"), 6783}}};
   io::EventLoop loop;
-  StateWriter(loop, *store).write({peer::StoreAddressBook{book}});
+  const gossip::OtherAddresses other{
+      .outside = {{PeerName::from_u48(4), {*IpAddr::parse("192.0.2.4"), 7000}}},
+      .targets = {{{"hub.example:443", *IpAddr::parse("2001:db8::1")}, kName}}};
+  StateWriter(loop, *store).write({peer::StoreAddressBook{book, other}});
   CHECK(store->load()->address_book == book);
+  CHECK(store->load()->other_addresses == other);
 }
 
 TEST_CASE("state writer: what a full disk refuses is held, the newest of each, and written later") {
