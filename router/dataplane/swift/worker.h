@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // One packet worker: a thread that carries frames between one queue of the TAP device and its own
-// sockets, as its Forwarder decides. It shares nothing with other workers, takes no lock, and
-// sleeps when there is nothing to do.
+// sockets, as its Forwarder decides. It shares only a BurstBudget with other workers, takes no
+// lock, and sleeps when there is nothing to do.
 #pragma once
 
 #include <thread>
