@@ -68,6 +68,11 @@ void prepare(int fd) {
   ::setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset_on_close, sizeof reset_on_close);
 }
 
+bool set_congestion_control(int fd, std::string_view name) {
+  const auto size = static_cast<socklen_t>(name.size());
+  return ::setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, name.data(), size) == 0;
+}
+
 // Fields of the kernel's tcp_info that libc's declaration lacks, by their 32-bit word.
 enum class InfoField : std::uint8_t { segs_in = 35, min_rtt = 37 };
 
@@ -212,6 +217,7 @@ struct TcpStream::State : std::enable_shared_from_this<State> {
   bool silent = false;  // no more callbacks
   bool drain_told = false;
   bool asked_for_bbr = false;
+  bool has_bbr = false;
 };
 
 TcpStream::TcpStream(std::shared_ptr<State> state) : state_(std::move(state)) {}
@@ -261,9 +267,13 @@ void TcpStream::set_patient(bool patient) {
 
 void TcpStream::prefer_bbr() {
   if (std::exchange(state_->asked_for_bbr, true)) return;
-  constexpr std::string_view kName = "bbr";
-  ::setsockopt(state_->socket.native_handle(), IPPROTO_TCP, TCP_CONGESTION, kName.data(),
-               kName.size());
+  state_->has_bbr = set_congestion_control(state_->socket.native_handle(), "bbr");
+}
+
+void TcpStream::set_silent(bool silent) {
+  // Every kernel has Reno.
+  if (state_->has_bbr)
+    set_congestion_control(state_->socket.native_handle(), silent ? "reno" : "bbr");
 }
 
 void TcpStream::close() {

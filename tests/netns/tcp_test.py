@@ -200,8 +200,12 @@ def congestion_control():
         time.sleep(2)
         block("meta l4proto { tcp, udp }")
         time.sleep(8)
+        check("BBR is off during an outage, which it could take for a slow path",
+              not uses_bbr("h1") and not uses_bbr("h2"))
         block("meta l4proto udp")
         wait_for("traffic returns after an outage", 15 + SLACK, lambda: talk("p1", "p2"))
+        wait_for("BBR returns too", 15 + SLACK,
+                 lambda: uses_bbr("h1") == uses_bbr("h2") == available)
         check("the interrupted transfer finishes", transfer.finish(60), transfer.text)
 
 

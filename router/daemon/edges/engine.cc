@@ -355,8 +355,10 @@ void Engine::pass_on_events() {
   }
   for (gossip::LinkId link : output_.established)
     on_mesh(&gossip::Node::on_overlay_established, link);
-  for (const dataplane::Output::Answering& change : output_.answering)
+  for (const dataplane::Output::Answering& change : output_.answering) {
+    mesh_->set_silent(change.link, !change.answering);
     on_mesh(&gossip::Node::on_overlay_answering, change.link, change.answering);
+  }
   for (const auto& [link, lossy] : output_.lossy) {
     mesh_->set_patient(link, lossy);
     on_mesh(&gossip::Node::on_overlay_lossy, link, lossy);

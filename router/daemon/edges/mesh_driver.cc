@@ -122,6 +122,11 @@ void MeshDriver::prefer_bbr(gossip::LinkId link) {
     stream->second->prefer_bbr();
 }
 
+void MeshDriver::set_silent(gossip::LinkId link, bool silent) {
+  if (const auto stream = streams_.find(link); stream != streams_.end())
+    stream->second->set_silent(silent);
+}
+
 void MeshDriver::dial(const gossip::Dial& dial) {
   gossip::LinkId link = dial.link;
   if (proxy_ && !dial.proxy_target.empty()) return proxy_->dial(link, dial.proxy_target);

@@ -44,6 +44,7 @@ class MeshDriver {
   std::optional<Duration> min_round_trip(gossip::LinkId link) const;
   void set_patient(gossip::LinkId link, bool patient);
   void prefer_bbr(gossip::LinkId link);
+  void set_silent(gossip::LinkId link, bool silent);
   const std::vector<IpNet>& subnets() const { return subnets_; }  // see lan_subnets()
   // Closes connections whose local address is gone, and tells the node of a new way out.
   void on_interfaces_changed(std::string_view bridge);
