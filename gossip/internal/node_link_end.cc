@@ -60,6 +60,22 @@ LinkStage stage_of(const PeerLink& link, TimePoint now) {
   return standby ? LinkStage::standby : LinkStage::admitted;
 }
 
+// Of an address check.
+bool has_found_stranger(const PeerLink& link) {
+  return link.theirs ? link.theirs->name != link.checks : link.stream && link.stream->unproved();
+}
+
+// The stored public address would make the private one win the next tie-break too.
+void forget_move(AddressBook& book, const PeerLink& link) {
+  if (link.ready && book.public_address(link.theirs->name, link.remote.ip))
+    book.forget_public_address(link.theirs->name);
+}
+
+// A dial that we no longer need has not failed.
+std::string error_of(const LinkEnding& ending) {
+  return ending.end == LinkEnd::spare ? std::string() : ending.reason;
+}
+
 }  // namespace
 
 void Node::close_link(LinkId id, LinkEnding ending) {
@@ -69,10 +85,8 @@ void Node::close_link(LinkId id, LinkEnding ending) {
   if (!is_by_peer(ending.end)) out_->emplace_back(Close{id});
   if (link.called_back) return end_call_back(link);
   if (link.checks.known()) {
-    const bool stranger =
-        link.theirs ? link.theirs->name != link.checks : link.stream && link.stream->unproved();
     if (ending.end != LinkEnd::checked)
-      on_check_failed({.peer = link.checks, .at = link.remote}, stranger);
+      on_check_failed({.peer = link.checks, .at = link.remote}, has_found_stranger(link));
     return log(LogLevel::debug, link, "connection closed: " + ending.reason);
   }
   const LinkStage stage = stage_of(link, now_);
@@ -101,13 +115,12 @@ void Node::close_link(LinkId id, LinkEnding ending) {
   if (decision.address_refused) book_.on_refused(link.remote);
   if (decision.address_unusable) {
     discovery_.lan().on_unusable(address_of(link));
-    if (link.ready && book_.public_address(link.theirs->name, link.remote.ip))
-      book_.forget_public_address(link.theirs->name);
+    forget_move(book_, link);
   }
   if (link.outbound) {
     if (!link.established) discovery_.on_dial_failed();
     connector_.on_terminated(now_, link.remote,
-                             {.error = ending.end == LinkEnd::spare ? std::string() : ending.reason,
+                             {.error = error_of(ending),
                               .cause = ending.cause,
                               .retry = decision.retry,
                               .peer = link.theirs ? link.theirs->name : PeerName(),
