@@ -84,7 +84,8 @@ class Inspector:
             machine = self._mesh.machines[host]
             wrong = [f"it shows a working connection at {address}, which is dead" for address in
                      {*machine.connections().values()} & network.dead_addresses(world, host)]
-            if is_healthy and {*machine.condition_codes(only_problems=True)} & paths.LINK_PROBLEMS:
+            if is_healthy and paths.false_problems(world, host).intersection(
+                    machine.condition_codes(only_problems=True)):
                 wrong.append(f"every host is reachable, but it says {machine.problems()!r}")
             if wrong and self._timeline.world is world:
                 self._judge.violate("truth", host, "; ".join(wrong), (), ["status:path"], waited)

@@ -12,8 +12,8 @@ from .world import NO_PRIVATE, NO_UPLINK, World
 
 # After these faults, a link can move to another path.
 REPLACEABLE = (*NO_PRIVATE, "failover")
-LINK_PROBLEMS = frozenset({"target-unreachable", "connection-pending", "connection-refused",
-                           "peer-unreachable", "peer-unrouted", "name-collision"})
+_LINK_PROBLEMS = frozenset({"target-unreachable", "connection-pending", "connection-refused",
+                            "peer-unreachable", "peer-unrouted", "name-collision"})
 
 
 def needs_settled_links(world: World, one: Line) -> bool:
@@ -42,6 +42,17 @@ def protected(before: World, after: World) -> list[Probe]:
 def has_replaced_paths(world: World) -> bool:
     """Whether paths have failed, but every host must be as well connected as before."""
     return bool(world.faults) and _has_only_replaceable_faults(world) and world.is_whole()
+
+
+def false_problems(world: World, name: str) -> frozenset[str]:
+    """The codes that this host must not report then. A host without UDP or in a partial mesh need
+    not connect to its hub's new address, and conditions.md counts a target that only relays reach
+    as a problem."""
+    host = world.hosts[name]
+    may_be_relayed = host.kind == "no-udp" or world.is_partial_mesh()
+    if may_be_relayed and world.has(host.hub, "failover"):
+        return _LINK_PROBLEMS - {"target-unreachable"}
+    return _LINK_PROBLEMS
 
 
 def healthy_at(timeline: Timeline) -> float:

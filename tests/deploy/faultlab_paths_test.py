@@ -79,6 +79,13 @@ class Model(unittest.TestCase):
                                 ("dead-private h1\nkill h3", False)):
             self.assertIs(paths.has_replaced_paths(world_after(steps)), expected, steps)
 
+    def test_only_a_host_that_needs_no_link_to_its_hub_may_report_the_old_address(self):
+        for kind, hub, expected in (("nat", "h3", True), ("no-udp", "h1", True),
+                                    ("no-udp", "h3", False)):
+            text = MESH.replace("nat", kind).replace("join h4 h1", f"join h4 {hub}")
+            world = transitions.check(deployment.parse(text + "failover h3"))
+            self.assertIs("target-unreachable" in paths.false_problems(world, "h4"), expected)
+
     def test_the_dead_addresses_are_those_of_the_idle_uplink_and_the_failed_network(self):
         for steps, dead, alive in (("", "198.51.100.163", "10.96.0.2"),
                                    ("failover h3", "198.51.100.3", "198.51.100.163"),
