@@ -63,11 +63,6 @@ Snapshot Daemon::observed(gossip::Detail detail) const {
   }
   s.unicast_routes = peer_->node().routes().unicast();
   s.relayed = dataplane_->relayed();
-  // Frames take the nearest relay, which need not be the one of gossip's routes.
-  for (const dataplane::RelayedPeer& relayed : s.relayed) {
-    const auto route = s.unicast_routes.find(relayed.peer);
-    if (route != s.unicast_routes.end() && relayed.by.known()) route->second = relayed.by;
-  }
   s.bridge_mtu = network_.mtu();
   s.capture = packets_->capture_status();
   s.capture.why_no_tap = why_no_tap_;

@@ -19,12 +19,13 @@ struct Reachability {
     relay,
     // Traffic does not arrive:
     keys_missing,  // it is dropped, because relays could read it
-    silent,        // the first hop does not answer
+    silent,        // the first hop has stopped answering
+    connecting,    // the first hop has not answered yet
     no_route,
   };
   Path path = Path::no_route;
   PeerName relay{};  // the first one of its route, also while that is unused
-  // Its own connection does not answer. Relays may not have noticed yet that the host is gone.
+  // Its own connection is silent. Relays may not have noticed yet that the host is gone.
   bool doubtful = false;
 
   bool carries_traffic() const { return path <= Path::relay; }
@@ -34,9 +35,11 @@ struct Reachability {
 struct PathFacts {
   PeerName self;
   std::map<PeerName, PeerName> next_hops{};
-  std::set<PeerName> silent_neighbors{};
+  std::set<PeerName> silent_neighbors{};  // their connections have worked, and no longer answer
   std::set<PeerName> direct_paths{};
   std::set<PeerName> keys_missing{};
+  // Their connections have not worked yet, which says nothing against a route through relays.
+  std::set<PeerName> new_neighbors{};
 
   Reachability of(PeerName host) const;
 };

@@ -43,7 +43,6 @@ routes::Reach gateway_reach(const health::Reachability& host) {
 
 void add_mesh_hosts(const MeshRoutes::Parts& parts, routes::Inputs& out) {
   using routes::Role;
-  health::PathFacts paths{.self = parts.node.name(), .next_hops = parts.node.routes().unicast()};
   for (const auto& [name, record] : parts.node.topology().peers())
     out.hosts[name] = {.nickname = record.nickname, .gossip_reaches = parts.node.reachable(name)};
   for (const auto& [name, held] : parts.config.news().reports())
@@ -52,17 +51,17 @@ void add_mesh_hosts(const MeshRoutes::Parts& parts, routes::Inputs& out) {
     out.host.protect.push_back({address, Role::peer});
   for (const auto& [peer, at] : parts.node.address_book().entries())
     out.seen_peers.push_back({at.ip, Role::peer});
-  for (const gossip::Node::Neighbor& neighbor : parts.node.neighbors()) {
+  for (const gossip::Node::Neighbor& neighbor : parts.node.neighbors())
     out.seen_peers.push_back({neighbor.address, Role::connected_peer});
-    if (neighbor.silent) paths.silent_neighbors.insert(neighbor.peer);
-  }
   const std::vector<dataplane::RelayedPeer> relayed = parts.dataplane.relayed();
   for (const dataplane::RelayedPeer& host : relayed) {
     if (!host.direct) continue;
     out.host.protect.push_back({host.direct->to.ip, Role::connected_peer});
     out.hosts.try_emplace(host.peer);
   }
-  add_relayed_paths(relayed, paths);
+  const health::PathFacts paths =
+      path_facts(parts.node.status(parts.loop.now(), gossip::Detail::brief),
+                 parts.node.routes().unicast(), relayed);
   for (auto& [name, host] : out.hosts)
     host.frames_reach = gateway_reach(paths.of(name));
 }

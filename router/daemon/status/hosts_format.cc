@@ -2,6 +2,7 @@
 #include "router/daemon/status/hosts_format.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/json/conditions.h"
 #include "router/daemon/status/format.h"
@@ -54,23 +55,24 @@ HostJson host_report(const Snapshot& snapshot, const health::Host& host,
 
 }  // namespace
 
-void add_relayed_paths(const std::vector<dataplane::RelayedPeer>& relayed, health::PathFacts& out) {
+health::PathFacts path_facts(const gossip::MeshStatus& mesh, std::map<PeerName, PeerName> routes,
+                             const std::vector<dataplane::RelayedPeer>& relayed) {
+  health::PathFacts out{.self = mesh.name, .next_hops = std::move(routes)};
+  for (const gossip::LinkStatus& link : mesh.links) {
+    if (!link.link || link.state == gossip::LinkState::established) continue;
+    (link.opened_at ? out.new_neighbors : out.silent_neighbors).insert(link.peer);
+  }
   for (const dataplane::RelayedPeer& host : relayed) {
     // Frames take the nearest relay, which need not be the one of gossip's routes.
     if (host.by.known() && out.next_hops.contains(host.peer)) out.next_hops[host.peer] = host.by;
     if (host.direct) out.direct_paths.insert(host.peer);
     if (!host.trouble.empty()) out.keys_missing.insert(host.peer);
   }
+  return out;
 }
 
 health::PathFacts path_facts(const Snapshot& snapshot) {
-  health::PathFacts out{.self = snapshot.mesh.name, .next_hops = snapshot.unicast_routes};
-  for (const gossip::LinkStatus& link : snapshot.mesh.links) {
-    if (link.link && link.state != gossip::LinkState::established)
-      out.silent_neighbors.insert(link.peer);
-  }
-  add_relayed_paths(snapshot.relayed, out);
-  return out;
+  return path_facts(snapshot.mesh, snapshot.unicast_routes, snapshot.relayed);
 }
 
 std::string_view host_state(const health::Host& host) {

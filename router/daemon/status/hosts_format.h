@@ -16,8 +16,9 @@
 
 namespace weft::daemon {
 
-// Adds the data plane's relays, direct paths and missing keys.
-void add_relayed_paths(const std::vector<dataplane::RelayedPeer>& relayed, health::PathFacts& out);
+// Combines gossip's links and routes with the data plane's relays, direct paths and missing keys.
+health::PathFacts path_facts(const gossip::MeshStatus& mesh, std::map<PeerName, PeerName> routes,
+                             const std::vector<dataplane::RelayedPeer>& relayed);
 health::PathFacts path_facts(const Snapshot& snapshot);
 
 // "ok", "degraded", "unknown", "unreachable" or "offline"

@@ -5,6 +5,7 @@
 #include "base/json/dump.h"
 #include "base/json/json.h"
 #include "router/daemon/status/format.h"
+#include "router/daemon/status/hosts_format.h"
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/link_format.h"
 #include "router/daemon/status/paths_format.h"
@@ -59,7 +60,8 @@ Json peers(const gossip::MeshStatus& mesh) {
 
 Json unicast_routes(const Snapshot& snapshot) {
   Json out = Json::array();
-  for (const auto& [destination, via] : snapshot.unicast_routes) {
+  const health::PathFacts paths = path_facts(snapshot);
+  for (const auto& [destination, via] : paths.next_hops) {
     out.push_back({{"Dest", destination.text()}, {"Via", via.text()}});
   }
   return null_if_empty(out);

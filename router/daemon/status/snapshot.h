@@ -132,7 +132,8 @@ struct Snapshot {
   gossip::MeshStatus mesh;
   gossip::PeerAddresses last_addresses;  // also of hosts that are offline
   std::map<gossip::LinkId, dataplane::LinkOverlayStatus> overlays;
-  std::map<PeerName, PeerName> unicast_routes;  // destination → via; ourselves → 0
+  // Of gossip: destination → via; ourselves → 0. path_facts() has the relays that frames take.
+  std::map<PeerName, PeerName> unicast_routes;
   std::map<PeerName, std::vector<PeerName>> broadcast_routes;  // source → via
   std::vector<dataplane::RelayedPeer> relayed;
   swift::PathCounters direct_paths;

@@ -5,6 +5,7 @@
 #include <doctest/doctest.h>
 
 #include "base/text.h"
+#include "router/daemon/status/hosts_format.h"
 #include "router/daemon/status/metrics.h"
 #include "router/daemon/status/report_json.h"
 #include "router/daemon/status/status_text.h"
@@ -73,6 +74,24 @@ TEST_CASE("paths: overview, report and metrics: relayed are those without a dire
         "weft_direct_attempts_total{result=\"failed\"} 2\n", "weft_direct_lost_total 1\n"}) {
     CHECK(metrics.find(line) != metrics.npos);
   }
+}
+
+TEST_CASE("paths: the report's routes name the relay that frames take") {
+  Snapshot seen = snapshot();
+  seen.unicast_routes = {{peer(4), peer(9)}};
+  CHECK(report(seen).at("Router").at("UnicastRoutes").at(0).at("Via") == peer(2).text());
+}
+
+TEST_CASE("paths: a relayed host is in doubt only if its own connection has worked before") {
+  Snapshot seen = snapshot();
+  seen.unicast_routes = {{peer(4), peer(2)}};
+  seen.mesh.links = {{.link = gossip::LinkId{1},
+                      .state = gossip::LinkState::pending,
+                      .peer = peer(4),
+                      .opened_at = seen.now}};
+  CHECK_FALSE(path_facts(seen).of(peer(4)).doubtful);
+  seen.mesh.links[0].opened_at.reset();
+  CHECK(path_facts(seen).of(peer(4)).doubtful);
 }
 
 }  // namespace

@@ -20,6 +20,8 @@ TEST_CASE("reachability: traffic arrives only over a first hop that answers, and
                          Row{{kUs, {}, {kFar}}, {silent}}, Row{{kUs, relayed}, {relay, kHub}, true},
                          Row{{kUs, relayed, {kFar}}, {relay, kHub, true}, true},
                          Row{{kUs, relayed, {kHub}}, {silent, kHub}},
+                         Row{{kUs, {}, {}, {}, {}, {kFar}}, {connecting}},
+                         Row{{kUs, relayed, {}, {}, {}, {kFar}}, {relay, kHub}, true},
                          Row{{kUs, relayed, {}, {}, {kFar}}, {keys_missing, kHub}},
                          Row{{kUs, relayed, {kHub}, {kFar}}, {direct, kHub}, true},
                          Row{{kUs, {}, {}, {kFar}}, {direct}, true}}) {
