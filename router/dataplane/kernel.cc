@@ -95,6 +95,13 @@ void Dataplane::on_kernel_frame(TimePoint now, swift::VnetHeader header, ByteSpa
 
 void Dataplane::relay_from_kernel(TimePoint now, const overlay::Passage& passage, ByteView frame,
                                   Output& out) {
+  // A worker may relay the same flood: while a link changes, its parent is not the kernel's.
+  const auto flood =
+      passage.flood ? overlay::FloodId::of(passage.source, frame) : overlay::FloodId();
+  if (passage.flood && forwarding_.floods().on_parent(now, flood, {}) != overlay::Drop::none) {
+    ++counters_.dropped[overlay::Drop::flood_duplicate];
+    return;
+  }
   const auto for_each_hop = [&](auto carry) {
     forwarding_.for_each_hop(passage, [&](PeerName hop, PeerName destination) {
       const bool has_it = passage.flood && kernel_->floods(passage.source, hop);

@@ -150,6 +150,7 @@ void Dataplane::publish_spec(Output& out) {
   spec->routes = forwarding_.routes();
   if (kernel_) spec->kernel_hops = kernel_->flooded();
   spec->sources = forwarding_.sources();
+  spec->flood_logs = forwarding_.floods().logs();
   // The kernel floods every request before a worker sees it, and receives the replies.
   if (spec->kernel_hops.empty()) spec->owners = forwarding_.requests().owners();
   spec->sealed = sealed_destinations();

@@ -189,36 +189,43 @@ FloodMark Forwarding::own_mark() const {
 Verdict Forwarding::check_flood(TimePoint now, const Names& names, ByteView frame,
                                 Verdict verdict) {
   const bool from_source = names.sender == names.source;
-  const bool multicast = packet::destination_mac(frame).multicast();
+  // An unmarked frame for a unicast address may have been routed here, from any direction.
+  const bool is_flood = names.mark.present() || packet::destination_mac(frame).multicast();
   if (names.mark.hops() > FloodMark::kHopsMax) {
     verdict.drop = Drop::looped;
   } else if (names.sender != routes_.flood_parent(names.source)) {
     verdict.ends_here = true;
-    // An unmarked frame for a unicast address may have been routed here, from any direction.
-    verdict.off_tree = names.mark.present() || multicast;
-    if (verdict.off_tree)
-      verdict.drop = floods_.on_off_tree(now, names.source, frame, names.sender);
+    verdict.off_tree = is_flood;
+    if (is_flood)
+      verdict.drop = check_off_tree(now, FloodId::of(names.source, frame), names.sender);
   } else {
     // If the digests differ, we may know a peer that the source has missed.
     verdict.ends_here =
         from_source && names.mark == FloodMark::complete(routes_.peer_digest(config_.us));
     verdict.mark = names.mark.next();
-    if (names.mark.present() || multicast) {
-      verdict.drop = floods_.on_parent(now, names.source, frame, names.sender);
+    const bool may_loop = !from_source && !names.mark.present();
+    const FloodId flood = is_flood || may_loop ? FloodId::of(names.source, frame) : FloodId();
+    if (is_flood) {
+      verdict.drop = floods_.on_parent(now, flood, names.sender);
+      verdict.inject = floods_.delivers(now, flood, names.sender);
     }
-    if (verdict.drop == Drop::none && !from_source && !names.mark.present()) {
-      verdict.drop = floods_.on_unmarked(now, names.source, frame);
-    }
-    if (verdict.drop == Drop::none && multicast && !names.mark.present()) {
-      verdict.inject = floods_.delivers_unmarked(now, names.source, frame, names.sender);
-    }
+    if (verdict.drop == Drop::none && may_loop)
+      verdict.drop = floods_.on_unmarked(now, flood, frame);
   }
   if (verdict.drop == Drop::none) return verdict;
   return drop({.drop = verdict.drop, .learnt = verdict.learnt, .source = verdict.source});
 }
 
+Drop Forwarding::check_off_tree(TimePoint now, FloodId flood, PeerName sender) {
+  const Drop why = floods_.on_off_tree(now, flood, sender);
+  // A worker notes no delivery. The control thread may yet drop this copy, and the parent's must
+  // then be delivered.
+  if (why != Drop::none || config_.hands_over_off_tree) return why;
+  return floods_.delivers(now, flood, sender) ? Drop::none : Drop::flood_duplicate;
+}
+
 bool Forwarding::admits_off_tree(TimePoint now, PeerName source, ByteView frame, PeerName sender) {
-  const Drop why = floods_.on_off_tree(now, source, frame, sender);
+  const Drop why = check_off_tree(now, FloodId::of(source, frame), sender);
   if (why != Drop::none) ++dropped_[why];
   return why == Drop::none;
 }

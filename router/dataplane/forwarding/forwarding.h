@@ -39,8 +39,8 @@ struct Verdict {
   bool look_up = false;
   // With flood: it goes to no next hop.
   bool ends_here = false;
-  // With inject: a flood that our parent did not bring. Other copies may reach other threads, so a
-  // packet worker leaves the injection to the control thread, which sees them all.
+  // With inject: a flood that our parent did not bring. A packet worker leaves the injection to the
+  // control thread, which recognizes the repeats of a loop in all overlays together.
   bool off_tree = false;
   // For RequestFallback: an ARP request or neighbor solicitation that is not flooded, or a reply.
   bool report_request = false;
@@ -68,6 +68,7 @@ class Forwarding {
     // The MTU of the pods here. Other hosts' may be larger: then frames are fragmented or answered
     // before the bridge, which would drop them silently.
     std::size_t bridge_mtu = 65535;
+    bool hands_over_off_tree = false;  // as a packet worker does: see Verdict::off_tree
   };
   // Counts what it drops in `dropped`, which outlives this.
   Forwarding(Config config, DropCounts& dropped)
@@ -131,6 +132,7 @@ class Forwarding {
   // Returns the answer that is ready, once.
   std::optional<Answer> take_answer(TimePoint now);
 
+  FloodFilter& floods() { return floods_; }
   RequestRouter& requests() { return requests_; }
   const RequestRouter& requests() const { return requests_; }
   MacTable& macs() { return macs_; }
@@ -154,6 +156,7 @@ class Forwarding {
   Verdict resolve_unknown(TimePoint now, ByteView frame, Verdict verdict);
   Verdict on_loopback(const Names& names, ByteView frame, Verdict verdict);
   Verdict direct_request(const RequestRouter::Route& route, Verdict verdict);
+  Drop check_off_tree(TimePoint now, FloodId flood, PeerName sender);
   Verdict check_flood(TimePoint now, const Names& names, ByteView frame, Verdict verdict);
 
   Config config_;

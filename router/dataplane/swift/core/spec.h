@@ -16,6 +16,7 @@
 #include "crypto/secret.h"
 #include "gossip/link_id.h"
 #include "router/dataplane/forwarding/address_owners.h"
+#include "router/dataplane/forwarding/flood_log.h"
 #include "router/dataplane/forwarding/forward_table.h"
 #include "router/dataplane/forwarding/source_check.h"
 
@@ -72,6 +73,8 @@ struct Spec {
   std::vector<PeerName> kernel_hops;
   std::shared_ptr<const overlay::SourceCheck> sources;   // null: no access rules are enforced
   std::shared_ptr<const overlay::AddressOwners> owners;  // null: all ARP requests are flooded
+  // The only part that workers write to. Null: each thread keeps its own.
+  std::shared_ptr<overlay::FloodLogs> flood_logs;
 };
 
 }  // namespace weft::swift

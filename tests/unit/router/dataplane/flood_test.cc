@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Broadcasts through the real route calculation, data plane and packet workers, while hosts hold
-// different views of the topology.
+// different views of the topology. These threads together must deliver only one copy, because the
+// kernel path may deliver another.
 #include <doctest/doctest.h>
 
 #include "gossip/routes.h"
@@ -73,7 +74,7 @@ class Network {
       show(host, view);
   }
 
-  // Stops at a third copy, because a storm would never end.
+  // Stops at a second copy, because a storm would never end.
   Copies broadcast(std::size_t source, MacAddr to = kBroadcast) {
     for (std::size_t host = 0; host < kHosts; ++host)
       world_.host(host).injected.clear();
@@ -83,7 +84,7 @@ class Network {
     Bytes frame = is_at(ipv4_on(1), mac(source + 1), ipv4_on(2), to);
     Writer(frame).u64(sent_);
     world_.capture(source, frame, sent_ % 2);
-    world_.run_until([this] { return std::ranges::max(copies()) > 2; }, 20ms);
+    world_.run_until([this] { return std::ranges::max(copies()) > 1; }, 20ms);
     return copies();
   }
 
@@ -162,7 +163,7 @@ void check_random_history(Kind kind) {
     for (std::size_t source = 0; source < kHosts; ++source) {
       CAPTURE(source);
       const Copies copies = network.broadcast(source);
-      REQUIRE(std::ranges::max(copies) <= 2);
+      REQUIRE(std::ranges::max(copies) <= 1);
       if (agree) REQUIRE(copies == once_if_reachable(source, truth));
     }
   }
@@ -170,17 +171,14 @@ void check_random_history(Kind kind) {
 
 }  // namespace
 
-TEST_CASE("flood: join: a newcomer's broadcast reaches every host once or twice") {
+TEST_CASE("flood: join: a newcomer's broadcast reaches every host once") {
   for (const Kind kind : kKinds) {
     CAPTURE(kind);
     Network network(kind);
     for (std::size_t links = 1; links <= kLast; ++links) {
       CAPTURE(links);
       join(network, links);
-      Copies copies = network.broadcast(kLast);
-      REQUIRE(std::ranges::max(copies) <= 2);
-      copies.pop_back();
-      CHECK(std::ranges::min(copies) >= 1);
+      CHECK(network.broadcast(kLast) == Copies{1, 1, 1, 1, 1, 1, 1, 0});
     }
   }
 }
@@ -191,10 +189,10 @@ TEST_CASE("flood: join: with marks, a newcomer that has all its links causes no 
   CHECK(network.broadcast(kLast) == Copies{1, 1, 1, 1, 1, 1, 1, 0});
 }
 
-TEST_CASE("flood: join: with marks, a frame for an unknown address arrives at most twice, too") {
+TEST_CASE("flood: join: with marks, a frame for an unknown address arrives once, too") {
   Network network(Kind::marked);
   join(network, 5);
-  CHECK(network.broadcast(kLast, mac(99)) == Copies{2, 2, 2, 2, 2, 1, 1, 0});
+  CHECK(network.broadcast(kLast, mac(99)) == Copies{1, 1, 1, 1, 1, 1, 1, 0});
 }
 
 TEST_CASE("flood: join: a newcomer gets the broadcasts of hosts that have not heard of it") {
@@ -226,7 +224,7 @@ TEST_CASE("flood: views agree: a broadcast goes on where the parent is not the n
   CHECK(network.broadcast(5) == Copies{1, 1, 1, 1, 1, 0, 1, 0});
 }
 
-TEST_CASE("flood: random histories: at most two copies, and exactly one once views agree") {
+TEST_CASE("flood: random histories: at most one copy, and exactly one once views agree") {
   for (const Kind kind : kKinds) {
     CAPTURE(kind);
     check_random_history(kind);

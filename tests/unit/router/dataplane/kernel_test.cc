@@ -218,6 +218,41 @@ TEST_CASE("dataplane: kernel path: of the off-tree copies that it passes up, one
   CHECK(pair.a.plane.counters().dropped[overlay::Drop::flood_duplicate] == 2);
 }
 
+// The next host would take a second copy from here for a frame that the source has sent again.
+TEST_CASE("dataplane: kernel path: a flood that the kernel and a worker receive is relayed once") {
+  Pair pair(/*sealed=*/true);
+  pair.run_for(3s);
+  const PeerName us = End::name(1), child = End::name(2), source = End::name(3);
+  pair.a.plane.on_routes(
+      {.unicast = {{child, child}, {source, source}},
+       .broadcast_hops = {{source, {child}}},
+       .short_ids = {
+           {us, *ShortId::make(1)}, {child, *ShortId::make(2)}, {source, *ShortId::make(3)}}});
+  pair.a.plane.flush(pair.now, pair.a.out);
+  REQUIRE(pair.a.out.spec);
+  overlay::DropCounts dropped;
+  overlay::Forwarding worker({.us = us, .hands_over_off_tree = true}, dropped);
+  worker.routes() = pair.a.out.spec->routes;
+  worker.floods().share(pair.a.out.spec->flood_logs);
+  const std::string macs = "ffffffffffff020000000003";
+  const auto worker_relays = [&](const std::string& payload) {
+    const overlay::Forwarding::Names names{.sender = source, .source = source, .destination = us};
+    return worker.on_received(pair.now, names, *from_hex(macs + "88b5" + payload)).goes_on();
+  };
+  const auto kernel_relays = [&](const std::string& payload) {
+    const std::uint64_t before = pair.a.plane.counters().relayed_frames;
+    Bytes room(swift::kPrefixMax);
+    append(room, *from_hex(macs + "88a8000388a8000188b5" + payload));
+    pair.a.plane.on_kernel_frame(pair.now, {}, room, pair.a.out);
+    return pair.a.plane.counters().relayed_frames > before;
+  };
+  CHECK(kernel_relays("cafe"));
+  CHECK_FALSE(worker_relays("cafe"));
+  CHECK(worker_relays("beef"));
+  CHECK_FALSE(kernel_relays("beef"));
+  CHECK(kernel_relays("beef"));  // the source has sent it again
+}
+
 TEST_CASE("dataplane: kernel path: status shows the addresses that only the kernel has seen") {
   Pair pair;
   pair.run_for(3s);

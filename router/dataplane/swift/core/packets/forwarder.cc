@@ -12,7 +12,8 @@ namespace weft::swift {
 Forwarder::Forwarder(const Config& config)
     : config_(config),
       stream_(config.layout.stream_of(config.thread, config.us)),
-      forwarding_({.us = config.us, .bridge_mtu = config.bridge_mtu}, counters_.dropped),
+      forwarding_({.us = config.us, .bridge_mtu = config.bridge_mtu, .hands_over_off_tree = true},
+                  counters_.dropped),
       channels_({.stream = stream_, .layout = config.layout, .counter_high = config.counter_high}),
       pairs_({.behind_relays = true,
               .stream = stream_,
@@ -38,6 +39,7 @@ void Forwarder::apply(const Spec& spec) {
   forwarding_.check_sources(spec.sources);
   forwarding_.keep_unicast_private(spec.private_unicast);
   forwarding_.requests().set_owners(spec.owners);
+  if (spec.flood_logs) forwarding_.floods().share(spec.flood_logs);
   kernel_hops_ = spec.kernel_hops;
   last_ = {};
 }

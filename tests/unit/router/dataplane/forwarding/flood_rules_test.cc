@@ -17,7 +17,14 @@ constexpr PeerName kSource = PeerName::from_u48(4);  // behind kParent
 
 // A host with two neighbors.
 struct Receiver {
-  Receiver() {
+  Receiver() { assign_routes(); }
+  // A packet worker of the same host.
+  explicit Receiver(Forwarding& control)
+      : forwarding({.us = kSelf, .hands_over_off_tree = true}, dropped) {
+    forwarding.floods().share(control.floods().logs());
+    assign_routes();
+  }
+  void assign_routes() {
     forwarding.routes().assign(
         {{kSelf, {}}, {kParent, kParent}, {kSibling, kSibling}, {kSource, kSibling}},
         {{kSelf, {kParent, kSibling}}}, {{kSource, kParent}});
@@ -57,11 +64,12 @@ TEST_CASE("flood: reverse path: a new parent's copy of a frame in flight is drop
   const Verdict again = host.receive(kSibling, request(1), mark);
   CHECK_FALSE(again.inject);
   CHECK_FALSE(again.goes_on());
-  CHECK(host.receive(kSibling, request(1), mark).goes_on());
+  const Verdict repeated = host.receive(kSibling, request(1), mark);
+  CHECK((repeated.inject && repeated.goes_on()));
   CHECK(host.receive(kSibling, request(2), mark).goes_on());
 }
 
-TEST_CASE("flood: reverse path: the parent's copy goes on, and of the others one is delivered") {
+TEST_CASE("flood: reverse path: the parent's copy goes on, and only the first copy is delivered") {
   Receiver host;
   const Verdict first = host.receive(kSibling, request(1));
   CHECK(first.inject);
@@ -71,7 +79,7 @@ TEST_CASE("flood: reverse path: the parent's copy goes on, and of the others one
   CHECK_FALSE(host.forwarding.admits_off_tree(host.now, kSource, request(1), {}));
   CHECK(host.dropped[Drop::flood_duplicate] == 2);
   const Verdict on_tree = host.receive(kParent, request(1), FloodMark::first_hop());
-  CHECK(on_tree.inject);
+  CHECK_FALSE(on_tree.inject);
   CHECK_FALSE(on_tree.off_tree);
   CHECK(on_tree.goes_on());
   CHECK(host.receive(kSibling, request(2)).inject);
@@ -83,7 +91,7 @@ TEST_CASE("flood: reverse path: copies that overloaded relays have delayed are d
   Receiver host;
   const FloodMark mark = FloodMark::first_hop();
   CHECK(host.receive(kParent, request(1), mark).inject);
-  CHECK(host.receive(kSibling, request(1), mark).inject);
+  CHECK_FALSE(host.receive(kSibling, request(1), mark).inject);
   host.now += 2s;
   CHECK_FALSE(host.receive(kSource, request(1), mark).inject);
   host.now += 2s;
@@ -91,7 +99,34 @@ TEST_CASE("flood: reverse path: copies that overloaded relays have delayed are d
   CHECK_FALSE(host.receive(kSibling, request(1), mark).inject);
   // The source sends it again.
   CHECK(host.receive(kSibling, request(1), mark).inject);
-  CHECK(host.receive(kSource, request(1), mark).inject);
+  CHECK_FALSE(host.receive(kSource, request(1), mark).inject);
+}
+
+// The kernel has delivered its own parent's copy, and passed up another. Meanwhile a stalled relay
+// has become the parent, and its copy reaches a worker, with the checksum still partial.
+TEST_CASE("flood: threads: a worker relays what the control thread has delivered, and no more") {
+  Receiver control;
+  Receiver worker(control.forwarding);
+  const Bytes complete = test::sized_ipv4_frame(test::kBroadcast, test::mac(4), 100);
+  Bytes partial = complete;
+  partial[packet::parse_layers(partial)->transport_at + 6] ^= Byte{0xff};
+  CHECK(control.forwarding.admits_off_tree(control.now, kSource, complete, {}));
+  worker.now += 800ms;
+  const Verdict late = worker.receive(kParent, partial, FloodMark::first_hop());
+  CHECK_FALSE(late.inject);
+  CHECK(late.goes_on());
+  // The source sends it again.
+  CHECK(worker.receive(kParent, partial, FloodMark::first_hop()).inject);
+  control.now += 1s;
+  CHECK_FALSE(control.forwarding.admits_off_tree(control.now, kSource, complete, {}));
+}
+
+TEST_CASE("flood: threads: a copy that was only handed over does not suppress the parent's") {
+  Receiver control;
+  Receiver worker(control.forwarding);
+  CHECK(worker.receive(kSibling, request(1), FloodMark::first_hop()).off_tree);
+  CHECK(worker.receive(kParent, request(1), FloodMark::first_hop()).inject);
+  CHECK_FALSE(control.forwarding.admits_off_tree(control.now, kSource, request(1), kSibling));
 }
 
 TEST_CASE("flood: reverse path: of many neighbors' delayed copies, one is delivered") {
