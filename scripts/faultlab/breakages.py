@@ -10,7 +10,7 @@ from .deployment import Line
 from .findings import Violation
 from .network import PRIVATE_DEVICE, PRIVATE_NETWORK, PUBLIC_NETWORK, SERVER
 from .prober import FIRST_FIXED_PORT
-from .selection import BROADCAST_PORT, OTHER_PORT
+from .selection import BROADCAST_PORT, BURST_PORT, OTHER_PORT
 from .steady_sender import DISCARD_PORT
 
 _MESH = """site public h1 h2
@@ -99,6 +99,10 @@ BREAKAGES = (
              '"$real" && nsenter --net="$CNI_NETNS" nft "table ip broken { chain c { type filter '
              f'hook output priority 0; udp dport {BROADCAST_PORT} '
              + "dup to 255.255.255.255 device eth0 " * 2 + '; }; }"; exit'),
+    # Not every kernel has netem, so this gives one datagram the number of a later one.
+    Breakage("bursts-are-reordered", "order", "plain", "weaver",
+             "nft 'table bridge broken { chain c { type filter hook prerouting priority -400; "
+             f"udp dport {BURST_PORT} @th,72,8 5 @th,72,8 set 50; }}; }}'"),
     Breakage("weaver-crashes", "crash", "fault", "weaver",
              "[ $(hostname) != h1 ] || (sleep 14; kill -SEGV $$) &"),
     Breakage("descriptors-leak", "growth", "plain", "weaver", 'touch "$WEFT_FAULT_DIR/leak"'),

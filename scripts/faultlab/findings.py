@@ -22,6 +22,7 @@ INVARIANTS = {
     "cut": f"a lasting flow that becomes forbidden stops within {CHANGE_SECONDS} s",
     "leak": "nothing that should use a route or an exit host leaves another way",
     "congestion": "an overloaded link stays on swift, and keeps its MTU",
+    "order": "a burst of datagrams keeps its order on a healthy path",
     "storm": "a broadcast arrives at most twice",
     "dns": "containers resolve live and outside names, and no dead ones",
     "policy-test": "weave policy test agrees with the model",

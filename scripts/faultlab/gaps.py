@@ -7,8 +7,6 @@ import threading
 import time
 from collections.abc import Iterator, Sequence
 
-from netlab import netns
-
 from .findings import GAP_SECONDS, Interval
 from .judge import Judge
 from .mesh import Mesh
@@ -39,9 +37,9 @@ def measuring(mesh: Mesh, judge: Judge, probes: Sequence[Probe]) -> Iterator[Non
         yield
         return
     with contextlib.ExitStack() as stack:
-        streams = [_Stream(stack.enter_context(_open(mesh, probe.source, 0)),
+        streams = [_Stream(stack.enter_context(mesh.open_udp(probe.source, 0)),
                            (mesh.known[probe.target].addresses[0], probe.port)) for probe in probes]
-        receivers = [stack.enter_context(_open(mesh, *end))
+        receivers = [stack.enter_context(mesh.open_udp(*end))
                      for end in {(probe.target, probe.port) for probe in probes}]
         over = threading.Event()
         thread = threading.Thread(target=_exchange, args=(streams, receivers, over), daemon=True)
@@ -56,14 +54,6 @@ def measuring(mesh: Mesh, judge: Judge, probes: Sequence[Probe]) -> Iterator[Non
     for probe, stream in zip(probes, streams):
         judge.on_gap(probe, longest(stream.arrivals, begin, max([done + WATCH_SECONDS,
                                                                  *stream.arrivals])))
-
-
-def _open(mesh: Mesh, endpoint: str, port: int) -> socket.socket:
-    place = mesh.known[endpoint]
-    made: socket.socket = netns.inside(place.ns, lambda: socket.socket(type=socket.SOCK_DGRAM))
-    made.setblocking(False)
-    made.bind((place.addresses[0], port))
-    return made
 
 
 def _exchange(streams: Sequence[_Stream], receivers: Sequence[socket.socket],

@@ -4,6 +4,7 @@ import dataclasses
 import itertools
 import os
 import shutil
+import socket
 import threading
 import time
 
@@ -164,6 +165,14 @@ class Mesh:
             known = {**self.known}
             self._prober.update({**self._up}, known, selection.unambiguous(
                 world, {name: place.addresses for name, place in known.items()}))
+
+    def open_udp(self, endpoint: str, port: int) -> socket.socket:
+        """For traffic that the prober does not know."""
+        place = self.known[endpoint]
+        made: socket.socket = netns.inside(place.ns, lambda: socket.socket(type=socket.SOCK_DGRAM))
+        made.setblocking(False)
+        made.bind((place.addresses[0], port))
+        return made
 
     def search_memory(self, host: str) -> None:
         """Reports the probes that its weaver holds in clear."""

@@ -13,7 +13,8 @@ from collections.abc import Callable, Sequence
 from netlab import crashes
 from netlab.netns import LabError
 
-from . import deployment, diagnosis, faults, gaps, known, overload, paths, selection, transitions
+from . import (bursts, deployment, diagnosis, faults, gaps, known, overload, paths, selection,
+               transitions)
 from .admin import Admin
 from .deployment import Line
 from .findings import HEALTHY_SECONDS, LOSSY_SECONDS, Result, Violation
@@ -123,6 +124,7 @@ class _Run:
         self._stop_watching()
         self._judge_results()
         self._prober.update({}, {}, [])
+        bursts.check_order(self._mesh, self._timeline.world, self._judge)
         self._admin.check_public_addresses(self._timeline.world)
         # Docker keeps its own network, and the rules for it.
         self._inspector.check_reset(host for host in self._timeline.world.members()

@@ -9,7 +9,7 @@ from . import model
 from .model import Probe
 from .world import World
 
-PORT, OTHER_PORT, BROADCAST_PORT, GAP_PORT = 8000, 8001, 8002, 8003
+PORT, OTHER_PORT, BROADCAST_PORT, GAP_PORT, BURST_PORT = range(8000, 8005)
 FLOW_PAIRS_MAX = 16
 FORGERIES_MAX = 8
 
