@@ -155,10 +155,10 @@ BREAKAGES = (
              f"filter hook input priority 0; udp dport {DISCARD_PORT} add @s {{ ip protocol }}; "
              "ip protocol @s drop; }; }'"),
     Breakage("public-link-comes-late", "gap", "private", "weaver",
-             "nft 'table ip broken { set s { type inet_proto; flags dynamic; timeout 6s; }; "
+             "nft 'table inet broken { set s { type nf_proto; flags dynamic; timeout 8s; }; "
              "chain c { type filter hook input priority 0; "
-             f"iifname {PRIVATE_DEVICE} update @s {{ ip protocol }}; "
-             "iifname eth0 ip protocol udp ip protocol @s drop; }; }'"),
+             f"iifname {PRIVATE_DEVICE} update @s {{ meta nfproto }}; "
+             "iifname eth0 meta nfproto @s drop; }; }'"),
     Breakage("public-address-leads-nowhere", "public-address", "private", "weaver",
              "[ $(hostname) != h2 ] || nft 'table ip broken { chain c { type filter hook input "
              f"priority 0; ip saddr {PUBLIC_NETWORK}.9 drop; }}; }}'"),
