@@ -89,12 +89,16 @@ bool Node::name_predecessor(PeerLink& dial) {
   return true;
 }
 
-// Only a link that has moved into the LAN counts. One over a VPN is the operator's choice.
+// Only a link that has moved into the LAN counts. One over a VPN, or between hosts that have never
+// had a public link, is the operator's choice, and some hosts may reach only that address.
 bool Node::has_left_public_address(const PeerLink& link) const {
   const PeerName peer = link.theirs->name;
+  const LanNeighbors& lan = discovery_.lan();
+  // An address that the peer has only reported belongs to no run.
+  const bool was_public = lan.last_public_address(peer) && !lan.public_address(peer, PeerUid());
   return link.established && is_private_address(link.remote.ip) &&
          (book_.public_address(peer, link.remote.ip) ||
-          !discovery_.lan().public_addresses(peer, link.remote.ip).empty());
+          (was_public && !lan.public_addresses(peer, link.remote.ip).empty()));
 }
 
 void Node::keep_public_address(const PeerLink& link) {

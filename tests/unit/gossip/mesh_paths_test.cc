@@ -144,6 +144,18 @@ TEST_CASE("paths: a public address outlasts any restart, even while no public li
   }
 }
 
+TEST_CASE("paths: hosts that were joined by their private addresses keep advertising those") {
+  Mesh mesh;
+  mesh.start(1);
+  mesh.start(2, {}, {private_address_of(1).ip.text()});
+  mesh.run_for(5s);
+  report(mesh, 1, 2, public_address_of(2));
+  report(mesh, 2, 1, public_address_of(1));
+  mesh.run_for(2h);
+  CHECK(advertised(mesh, 1, 2) == private_address_of(2).ip);
+  CHECK(advertised(mesh, 2, 1) == private_address_of(1).ip);
+}
+
 TEST_CASE("paths: a changed public address is learned within the hour, and no link is disturbed") {
   Mesh mesh;
   start_servers(mesh);
