@@ -7,8 +7,8 @@ import re
 import subprocess
 import time
 
-from harness import (PREFIX, Transfer, check, in_pod, lab, main, netns, pod_address, running, state,
-                     status, wait_for)
+from harness import (PREFIX, Transfer, check, in_pod, lab, main, metric, netns, pod_address,
+                     running, state, status, wait_for)
 
 
 def nft(ns, text):
@@ -151,6 +151,18 @@ def tracked_flows():
                      lambda: "\n".join(tunnel_flows("h1")))
         errors = netns.sh(*netns.command(f"{PREFIX}h1", "nstat", "-asz", "UdpInErrors")).split()[-2]
         check("the replies do not count as UDP errors", errors == "0", errors)
+
+        lab("stop", "h1")
+        nft(f"{PREFIX}h1", """table ip lab_stateless {
+          chain out { type filter hook output priority 0; udp dport != 6783 counter drop; }
+        }\n""")
+        lab("start", "h1")
+        listing = netns.command(f"{PREFIX}h1", "nft", "list", "table", "ip", "lab_stateless")
+        wait_for("a stateless firewall drops the replies", 30,
+                 lambda: " packets 0 " not in netns.sh(*listing))
+        all_on_swift()
+        check("they do not count as dropped traffic",
+              metric("h1", 'weft_dropped_total.reason="send_failed"') == 0)
 
 
 main(narrow_paths, behind_nat, tracked_flows)

@@ -144,6 +144,7 @@ Sent TrainSender::send_admitted(TimePoint now, int fd, const Train& train, bool 
     return send_singly(fd, train, timestamp);
   const int failed = send_whole(fd, train, timestamp);
   if (failed == 0) return Sent::done;
+  if (train.optional) return Sent::dropped;
   const bool refused = failed == EIO || failed == EINVAL || failed == EOPNOTSUPP;
   if (train.segments <= 1 || !refused) return count_failure(failed, train.segments);
   // EINVAL also means that datagrams are too long for the link: then they fail singly, too, and

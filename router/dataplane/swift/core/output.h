@@ -66,7 +66,8 @@ struct Train {
   bool first_hop_only = false;
   // Larger than the path is known to carry: EMSGSIZE is then a result, not an error.
   bool mtu_probe = false;
-  bool singly = false;  // without UDP_SEGMENT
+  bool singly = false;    // without UDP_SEGMENT
+  bool optional = false;  // no drop is counted if it cannot be sent
 };
 
 // For one writev() to the TAP device: the header, then `count` of Output::pieces from `first`.

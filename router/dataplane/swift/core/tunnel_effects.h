@@ -20,6 +20,7 @@ struct ProbeWay {
   bool direct = false;            // from the port of direct paths
   std::uint8_t time_to_live = 0;  // 0: as usual
   bool first_hop_only = false;    // see Train
+  bool optional = false;          // see Train
   std::uint8_t datagrams = 1;     // more: the probe is the last of a GSO batch of that many
 };
 

@@ -147,6 +147,7 @@ Sealed Channel::seal_probe(const Probe& probe, const ProbeWay& way, Output& out)
   model.stream = config_.stream;
   model.time_to_live = way.time_to_live;
   model.first_hop_only = way.first_hop_only;
+  model.optional = way.optional;
   model.mtu_probe = padded;
   model.singly = false;
   // Only the last datagram has the number, because a faulty driver may deliver the first.

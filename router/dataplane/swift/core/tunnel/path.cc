@@ -21,6 +21,9 @@ constexpr std::chrono::minutes kRouteReadEvery{1};
 constexpr unsigned kSecondPortEvery = 4;
 // No frame waits for a resting direct path, and replacing it would add to an overload.
 constexpr int kRestingDirectStretch = 8;
+// Port tests ask for a copy of their echo only this often, because a stateless firewall may log it.
+constexpr std::chrono::seconds kEchoCopyEvery{60};
+constexpr std::chrono::seconds kEchoCopyFor{4};
 
 std::string seconds_text(Duration d) {
   return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(d).count()) + " s";
@@ -288,7 +291,7 @@ void Path::answer(TimePoint now, std::uint8_t stream, Endpoint from, const Probe
   // A full conntrack table evicts flows that never had a reply, and the frames in them are lost.
   if (!probe.main_port && probe.seen.port == from.port && from.ip == remote_.ip) {
     ProbeOut copy = out.probes.back();
-    copy.way.to = from;
+    copy.way = {.to = from, .optional = true};
     out.probes.push_back(copy);
   }
 }
@@ -420,9 +423,10 @@ void Path::run_checks(TimePoint now, bool even_if_idle, TunnelEffects& out) {
     maybe_up(now, out);
     std::vector<std::uint8_t> streams;
     if (even_if_idle || !ports_paused()) ports_.on_deadline(now, streams);
+    const bool wants_copy = (now - up_since_) % kEchoCopyEvery < kEchoCopyFor;
     for (const std::uint8_t stream : streams) {
       send(now, {.purpose = Purpose::port, .stream = stream}, false, out);
-      out.probes.back().probe.seen.port = config_.stream_ports[stream];
+      if (wants_copy) out.probes.back().probe.seen.port = config_.stream_ports[stream];
     }
   });
 }

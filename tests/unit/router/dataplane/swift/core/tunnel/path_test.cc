@@ -159,11 +159,17 @@ TEST_CASE("swift path: ports: streams use their own where those get through") {
   CHECK_FALSE(ends.dialler.applied->one_source_port);
 }
 
-TEST_CASE("swift path: ports: each own port gets a reply, unless a NAT translates it") {
+TEST_CASE("swift path: ports: each own port gets a reply every minute, unless it is translated") {
   TwoEnds ends(8);
   ends.run_for(1s);
   for (const TwoEnds::End* end : {&ends.dialler, &ends.acceptor})
     CHECK(end->replied_ports == std::set(end->ports.begin(), end->ports.end()));
+  ends.run_for(5s);
+  ends.dialler.replied_ports.clear();
+  ends.run_for(50s);
+  CHECK(ends.dialler.replied_ports.empty());
+  ends.run_for(10s);
+  CHECK(ends.dialler.replied_ports.size() == ends.dialler.ports.size());
   TwoEnds translated(9);
   translated.faults.nat = Endpoint{Ipv4Addr{0xc0000201}, 31000};
   translated.run_for(5s);
