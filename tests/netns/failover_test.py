@@ -218,10 +218,11 @@ def advice_on_a_lossy_private_network():
         ends = (state().pod(name)["netns"] for name in ("p1", "p2"))
         with Stream.udp(*ends, pod_address("p2"), 7000):
             wait_for("the status advises blocking the port", 300, lambda: any(
-                "block TCP and UDP port 6783 on that network" in status(host) for host in HOSTS))
+                "block TCP and UDP port 6783 between their" in status(host) for host in HOSTS))
         check("the loss has moved no traffic", connection("h2", "h1").get("address") == "10.99.0.1")
         for host, protocol in itertools.product(HOSTS, ("tcp", "udp")):
-            rule = f"iptables -I INPUT -i eth0 -p {protocol} --dport 6783 -j DROP"
+            other = "10.99.0.2" if host == "h1" else "10.99.0.1"
+            rule = f"iptables -I INPUT -s {other} -p {protocol} --dport 6783 -j DROP"
             netns.sh(*netns.command(f"{PREFIX}{host}", *rule.split()))
         wait_for("the connection returns to the public addresses", 20, lambda: uses(PUBLIC[0]))
         time.sleep(DIAL_SECONDS)

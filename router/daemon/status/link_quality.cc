@@ -100,9 +100,9 @@ void add_lasting_loss(const Snapshot& snapshot, const MeasuredPaths& paths, Cond
     if (heavy ? !path.has_public_address : !path.lasting_loss) continue;
     const std::string fix =
         path.has_public_address
-            ? "it uses a private network; to stay on the public addresses, block TCP and UDP "
+            ? "the hosts use a private network; to stay on the public one, block TCP and UDP "
               "port " +
-                  std::to_string(snapshot.mesh.port) + " on that network, on both hosts"
+                  std::to_string(snapshot.mesh.port) + " between their private addresses"
             : "look for an overloaded or faulty line, and measure it with weave ping";
     found.push_back(Condition::advice("packet-loss"_code,
                                       path_label(snapshot, peer) + " keeps losing packets; " + fix,
