@@ -309,7 +309,7 @@ def direct_path_without_relay():
         lab["h1"].sign("policy", "apply", "-", stdin="@h2 -> @h3\n")
         lab["h3"].weave("dns-add", "192.0.2.1", "-h", "printer")
         wait_for("two sites have a direct path", 40, lambda: is_clean(lab["h2"].ns, address)
-                 and "rtt=" in lab["h2"].weave("status", "paths"))
+                 and all("rtt=" in lab[end].weave("status", "paths") for end in ("h2", "h3")))
         lab["h1"].weave("stop")
         # Keys are renewed and names expire after 10 s, and a report's grace time is 60 s.
         lab["h2"].run("ping", "-c", "75" if FULL_SIZE else "25", address, seconds=100)
