@@ -58,11 +58,12 @@ bool is_refusal(const LinkStatus& link, const MeshStatus& mesh) {
   // refused link of that name may be that host's.
   if (link.peer == mesh.name && mesh.colliding_name != mesh.name) return false;
   // A host of another mesh tries a private address once, if one of its peers has it at another
-  // site. A host that wants to join this mesh tries again.
-  if (link.first_attempt && !link.answered && link.refused_secret != RefusedSecret::earlier &&
-      is_private_address(link.address.ip)) {
+  // site. A host that wants to join this mesh tries again. An encrypted mesh reports a dialer
+  // without a password at once, because it may be Weave, for which the message has the remedy.
+  const bool of_other_mesh = !mesh.encrypted || link.refused_secret == RefusedSecret::unsure ||
+                             link.refused_secret == RefusedSecret::foreign;
+  if (link.first_attempt && !link.answered && of_other_mesh && is_private_address(link.address.ip))
     return false;
-  }
   // The host that we dial may also dial us, and one condition is enough.
   return std::ranges::none_of(mesh.links, [&](const LinkStatus& other) {
     return other.address.ip == link.address.ip && other.cause == link.cause &&

@@ -24,7 +24,8 @@ LinkStatus failed_target(const char* address) {
 }
 
 LinkProblem first_of(std::vector<LinkStatus> links, const Circumstances& around = {}) {
-  const MeshStatus mesh{.name = PeerName::from_u48(1), .links = std::move(links)};
+  MeshStatus mesh{.name = PeerName::from_u48(1), .links = std::move(links)};
+  mesh.encrypted = true;
   return problem_of(mesh.links.front(), mesh, around);
 }
 
@@ -74,11 +75,14 @@ TEST_CASE("link problem: one attempt of a stranger in the LAN is none, but a sec
   LinkStatus link = refusal("10.0.0.2");
   CHECK(first_of({link}) == LinkProblem::refused);
   link.first_attempt = true;
+  CHECK(first_of({link}) == LinkProblem::refused);  // it has no password, and may be Weave
+  link.refused_secret = RefusedSecret::foreign;
   CHECK(first_of({link}) == LinkProblem::none);
   link.refused_secret = RefusedSecret::earlier;
   CHECK(first_of({link}) == LinkProblem::refused);
   link = refusal("192.0.2.2");
   link.first_attempt = true;
+  link.refused_secret = RefusedSecret::foreign;
   CHECK(first_of({link}) == LinkProblem::refused);
 }
 
