@@ -73,6 +73,17 @@ bool set_congestion_control(int fd, std::string_view name) {
   return ::setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, name.data(), size) == 0;
 }
 
+// The first acknowledgment after an outage can count the whole outage as a round trip. The next
+// retransmission then waits even longer. A long queue raises the mean more than its deviation.
+bool has_measured_an_outage(int fd) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return false;
+  const std::chrono::microseconds mean(info.tcpi_rtt);
+  const std::chrono::microseconds deviation(info.tcpi_rttvar);
+  return info.tcpi_unacked > 0 && deviation > mean && mean + 4 * deviation > kBackOffMax;
+}
+
 // Fields of the kernel's tcp_info that libc's declaration lacks, by their 32-bit word.
 enum class InfoField : std::uint8_t { segs_in = 35, min_rtt = 37 };
 
@@ -201,6 +212,12 @@ struct TcpStream::State : std::enable_shared_from_this<State> {
     if (handlers.on_closed) handlers.on_closed(why);
   }
 
+  // A new connection is faster than the wait for that timer.
+  void end_if_stalled() {
+    if (has_measured_an_outage(socket.native_handle()))
+      end_later({Errc::refused, 0, "TCP has stalled after an outage; reconnecting"});
+  }
+
   void end_later(Error why) {
     asio::post(loop.io, [self = shared_from_this(), why] { self->end(why); });
   }
@@ -218,6 +235,7 @@ struct TcpStream::State : std::enable_shared_from_this<State> {
   bool drain_told = false;
   bool asked_for_bbr = false;
   bool has_bbr = false;
+  bool in_outage = false;  // it has asked for BBR, and the other end is silent
 };
 
 TcpStream::TcpStream(std::shared_ptr<State> state) : state_(std::move(state)) {}
@@ -233,6 +251,7 @@ void TcpStream::start(Handlers handlers) {
 }
 
 Result<> TcpStream::write(ByteView bytes) {
+  if (state_->in_outage) state_->end_if_stalled();
   return state_->write(bytes);
 }
 std::size_t TcpStream::queued() const {
@@ -271,6 +290,9 @@ void TcpStream::prefer_bbr() {
 }
 
 void TcpStream::set_silent(bool silent) {
+  if (!state_->asked_for_bbr) return;
+  state_->in_outage = silent;
+  state_->end_if_stalled();
   // Every kernel has Reno.
   if (state_->has_bbr)
     set_congestion_control(state_->socket.native_handle(), silent ? "reno" : "bbr");

@@ -60,8 +60,8 @@ class TcpStream {
   // For a stream that carries many flows, which would share one window that each loss shrinks.
   // BBR ignores light loss. Where the kernel lacks it, nothing changes. Further calls cost nothing.
   void prefer_bbr();
-  // BBR can take an outage for a very slow path, and then send almost nothing for half a minute.
-  // So it is off while the other end is silent, and afterward starts without its old estimate.
+  // For such a stream. TCP can take an outage for a very slow path, and then stall. So BBR is off
+  // while the other end is silent, and the stream ends if its timer has measured the outage.
   void set_silent(bool silent);
   // Stops reading, sends what is queued (for at most kCloseGrace), then resets the connection, as
   // Weave does, so that no port lingers. No more callbacks.
