@@ -176,8 +176,8 @@ def swapped(seen):
 def _flows_keep_their_order(size):
     all_on("swift")
     ports = range(9300, 9324)
-    with tempfile.TemporaryDirectory() as folder, order.watched(
-            ("h1", "h2"), ports, folder) as seen:
+    with tempfile.TemporaryDirectory() as directory, order.watched(
+            ("h1", "h2"), ports, directory) as seen:
         flows = [Transfer("p1", "p2", size, port, port) for port in ports]
         check("24 flows arrive unharmed", all([flow.finish(120) for flow in flows]))
     near, far = seen["h1"], seen["h2"]
@@ -199,8 +199,8 @@ def _flows_keep_their_order(size):
 
 def _heavy_flows_change_their_queue_once():
     ports = range(9330, 9338)
-    with tempfile.TemporaryDirectory() as folder, order.watched(
-            ("h1", "h2"), ports, folder) as seen:
+    with tempfile.TemporaryDirectory() as directory, order.watched(
+            ("h1", "h2"), ports, directory) as seen:
         flows = [Transfer("p1", "p2", 6_000_000, port, port) for port in ports]
         check("8 heavy flows arrive unharmed", all([flow.finish(120) for flow in flows]))
     near, far = seen["h1"], seen["h2"]
