@@ -184,8 +184,7 @@ class Node {
   struct Neighbor {
     PeerName peer;
     IpAddr address;
-    bool silent = false;  // it has stopped answering over UDP
-    Endpoint local{};     // our address on the connection, with the port on which we listen
+    Endpoint local{};  // our address on the connection, with the port on which we listen
   };
   std::vector<Neighbor> neighbors() const;
   // Where the operator's targets are, as far as their names are resolved.

@@ -27,7 +27,6 @@ std::vector<Node::Neighbor> Node::neighbors() const {
   for (const auto* link : links_.connections()) {
     out.push_back({.peer = link->theirs->name,
                    .address = link->remote.ip,
-                   .silent = link->silent,
                    .local = link->local.with_port(config_.port)});
   }
   return out;
