@@ -234,24 +234,34 @@ def slow_uplink():
               not any(metric(host, "weft_swift_paths_lost_total") for host in ("h1", "h2")))
 
 
-def flooded_uplink():
+def _flooded_uplink(floods, bytes_max):
     """The queue is a plain FIFO that could hold eight seconds."""
     with running("--hosts", "2", "--password", "x", "--", "--workers=4"):
         await_swift()
         on_host("h1", *"tc qdisc add dev eth0 root tbf rate 10mbit burst 32kb limit 10mb".split())
         pings = f"ping -n -c 80 -i 0.05 -W 10 {underlay.address(2)}".split()
         address = pod_address("p2")
-        with flow(address, 9001) as sender, subprocess.Popen(
+        with contextlib.ExitStack() as stack, subprocess.Popen(
                 netns.command(f"{PREFIX}h1", *pings), stdout=subprocess.PIPE, text=True) as pinging:
+            senders = [stack.enter_context(flow(address, 9001 + i)) for i in range(floods)]
             longest, end = 0, time.monotonic() + 3
             while time.monotonic() < end:
-                for _ in range(2000):
+                for sender in senders * (2000 // floods):
                     sender.sendto(bytes(1360), (address, 9))
                 longest = max(longest, queued_bytes())
             times = [float(ms) for ms in re.findall(r"time=([\d.]+)", pinging.communicate()[0])]
-        check("the queue fills, but never holds more than a second", 200_000 < longest < 1_250_000,
+        check(f"the queue fills, but never holds {bytes_max} bytes", 200_000 < longest < bytes_max,
               f"{longest} bytes; the host's longest round trip was {max(times)} ms")
         check("the host's own packets all pass", len(times) == 80, len(times))
+
+
+def flooded_uplink():
+    _flooded_uplink(1, 1_250_000)
+
+
+def many_floods():
+    """They keep all eight threads busy."""
+    _flooded_uplink(16, 1_500_000)
 
 
 @contextlib.contextmanager
@@ -311,4 +321,4 @@ def slow_destination_on_shared_port():
 
 
 main(light_and_heavy, full_tap_queue, unequal_hosts, most_workers, older_hosts, slow_uplink,
-     flooded_uplink, slow_destination, slow_destination_on_shared_port)
+     flooded_uplink, many_floods, slow_destination, slow_destination_on_shared_port)

@@ -11,11 +11,30 @@
 #include <sys/socket.h>
 
 namespace weft::swift {
+namespace {
+
+std::int64_t queued_bytes(int fd) {
+  int queued = 0;
+  return ::ioctl(fd, TIOCOUTQ, &queued) == 0 ? queued : 0;
+}
+
+}  // namespace
+
+SendQueue::SendQueue(int fd, SendQueueGroup& group, SendQueueLimit::Flows flows)
+    : fd_(fd), group_(group), limit_(group.burst_budget, flows) {
+  if (fd >= 0) group.sockets.push_back(fd);
+  restart_numbering();
+}
 
 SendQueueLimit::Verdict SendQueue::admit(TimePoint now, const SendQueueLimit::Batch& batch) {
   if (limit_.awaits_timestamps()) read_timestamps();
-  int queued = 0;
-  if (::ioctl(fd_, TIOCOUTQ, &queued) != 0) return SendQueueLimit::Verdict::send;
+  const std::int64_t queued = queued_bytes(fd_);
+  if (limit_.needs_other_sockets(now, queued)) {
+    SendQueueLimit::Count count{.at = now, .own = queued};
+    for (const int other : group_.sockets)
+      if (other != fd_) count.others += queued_bytes(other);
+    limit_.set_count(count);
+  }
   return limit_.admit(now, queued, batch);
 }
 

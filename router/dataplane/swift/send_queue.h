@@ -4,15 +4,23 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "router/dataplane/swift/core/send_queue_limit.h"
 
 namespace weft::swift {
 
+// What the send queues of all packet threads share.
+struct SendQueueGroup {
+  BurstBudget burst_budget;
+  // Complete before the first thread starts, and open until the last one has stopped.
+  std::vector<int> sockets;
+};
+
 class SendQueue {
  public:
-  // Both are the caller's, and outlive this. `fd` is -1 if the worker has no such socket.
-  SendQueue(int fd, BurstBudget& budget) : fd_(fd), limit_(budget) { restart_numbering(); }
+  // The socket and the group outlive this. `fd` is -1 if the worker has no such socket.
+  SendQueue(int fd, SendQueueGroup& group, SendQueueLimit::Flows flows);
 
   int fd() const { return fd_; }
   SendQueueLimit::Verdict admit(TimePoint now, const SendQueueLimit::Batch& batch);
@@ -23,6 +31,7 @@ class SendQueue {
 
  private:
   int fd_;
+  const SendQueueGroup& group_;
   SendQueueLimit limit_;
 };
 

@@ -112,9 +112,9 @@ struct Envelope {
 }  // namespace
 
 TrainSender::TrainSender(const WorkerSockets& sockets)
-    : queues_{SendQueue(sockets.own.value(), *sockets.burst_budget),
-              SendQueue(sockets.common.value(), *sockets.burst_budget),
-              SendQueue(sockets.direct.value(), *sockets.burst_budget)} {}
+    : queues_{SendQueue(sockets.own.value(), *sockets.send_queues, sockets.flows),
+              SendQueue(sockets.common.value(), *sockets.send_queues, sockets.flows),
+              SendQueue(sockets.direct.value(), *sockets.send_queues, sockets.flows)} {}
 
 void TrainSender::read_timestamps(int fd) {
   for (SendQueue& queue : queues_)

@@ -98,7 +98,7 @@ Result<> steer(int socket, unsigned first, ThreadLayout layout) {
   return {};
 }
 
-Result<WorkerSockets> open_worker(Endpoint at, std::shared_ptr<BurstBudget> burst_budget) {
+Result<WorkerSockets> open_worker(Endpoint at, std::shared_ptr<SendQueueGroup> send_queues) {
   auto common = open_socket(at, Use::common);
   if (!common) return common.error();
   auto own = open_socket(at.with_port(0), Use::sending);
@@ -110,7 +110,7 @@ Result<WorkerSockets> open_worker(Endpoint at, std::shared_ptr<BurstBudget> burs
                        .own = std::move(*own),
                        .direct = {},
                        .receives_trains = trains,
-                       .burst_budget = std::move(burst_budget)};
+                       .send_queues = std::move(send_queues)};
 }
 
 }  // namespace
@@ -129,10 +129,11 @@ Result<std::vector<WorkerSockets>> open_udp_group(int control, Endpoint at, Thre
   // Not earlier: until now nobody else could share the port with it.
   if (!set(control, SOL_SOCKET, SO_REUSEPORT, 1)) return failure("cannot share the port");
   std::vector<WorkerSockets> sockets;
-  const auto burst_budget = std::make_shared<BurstBudget>();
+  const auto send_queues = std::make_shared<SendQueueGroup>();
   for (int thread = 0; thread < layout.threads(); ++thread) {
-    auto opened = open_worker(at, burst_budget);
+    auto opened = open_worker(at, send_queues);
     if (!opened) return opened.error();
+    if (thread < layout.first_light_thread()) opened->flows = SendQueueLimit::Flows::heavy;
     sockets.push_back(std::move(*opened));
   }
   if (auto steered = steer(control, 1, layout); !steered) return steered.error();

@@ -10,8 +10,8 @@
 #include "base/endpoint.h"
 #include "base/os/unique_fd.h"
 #include "base/result.h"
-#include "router/dataplane/swift/core/burst_budget.h"
 #include "router/dataplane/swift/core/thread_layout.h"
+#include "router/dataplane/swift/send_queue.h"
 
 namespace weft::swift {
 
@@ -26,7 +26,9 @@ struct WorkerSockets {
   // The kernel joins received datagrams into trains (UDP_GRO; Linux 5.0 and later).
   bool receives_trains = false;
   // The same for all threads of a group.
-  std::shared_ptr<BurstBudget> burst_budget;
+  std::shared_ptr<SendQueueGroup> send_queues;
+  // A thread that carries both kinds counts as light.
+  SendQueueLimit::Flows flows = SendQueueLimit::Flows::light;
 };
 
 // Opens the sockets of each thread beside `control`, which is bound to `at` and the only one

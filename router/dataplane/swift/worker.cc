@@ -58,6 +58,10 @@ Worker::Worker(Parts parts)
 }
 
 Worker::~Worker() {
+  stop();
+}
+
+void Worker::stop() {
   if (!thread_.joinable()) return;
   link_.stop();
   thread_.join();

@@ -25,6 +25,8 @@ class Worker final : private OrderHandler {
   explicit Worker(Parts parts);
   ~Worker() override;
   void start();
+  // Returns when the thread has ended.
+  void stop();
 
  private:
   struct Readable {

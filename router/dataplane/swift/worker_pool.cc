@@ -52,6 +52,9 @@ WorkerPool::WorkerPool(const Config& config, linux_net::Tap tap, std::vector<Wor
 
 WorkerPool::~WorkerPool() {
   tap_.stop_steering();
+  // Each thread reads the queue lengths of the others' sockets, so none may be closed before this.
+  for (Member& member : members_)
+    member.worker->stop();
 }
 
 void WorkerPool::note(Member& member, bool queued) {

@@ -2,6 +2,7 @@
 #include "router/dataplane/swift/core/send_queue_limit.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 namespace weft::swift {
 namespace {
@@ -23,6 +24,10 @@ static_assert(2 * kBurstDurationMax <= kMeasurementMax, "halving must not make a
 constexpr std::chrono::milliseconds kFirstDepartureMax{125};
 // An uplink is fast if this much leaves within kMeasurementMin, which is 200 Mbit/s.
 constexpr std::int64_t kFastUplinkBytes = std::int64_t{128} << 10;
+// A count of all sockets takes a system call for each, so it is reused for a while.
+constexpr std::chrono::milliseconds kCountLifetime{2};
+// A slow flow, such as a call, sends less than 2 Mbit/s.
+constexpr std::chrono::microseconds kSlowFlowTimePerByte{4};
 
 }  // namespace
 
@@ -52,9 +57,26 @@ bool SendQueueLimit::Destination::is_in_burst(TimePoint now) const {
          elapsed < kFirstDepartureMax + (departed - measured_from) * BurstBudget::kTimePerByte;
 }
 
-SendQueueLimit::SendQueueLimit(BurstBudget& budget) : budget_(budget) {
+// A slow flow has not caused the queue, but nothing of it departs until another's burst has left.
+bool SendQueueLimit::Destination::waits_behind_burst(TimePoint now) const {
+  return !was_full && backlog() < 2 * kDestinationBytes &&
+         (sent - measured_from - kDestinationBytes / 2) * kSlowFlowTimePerByte <
+             now - measured_since;
+}
+
+SendQueueLimit::SendQueueLimit(BurstBudget& budget, Flows flows) : budget_(budget), flows_(flows) {
   destinations_.reserve(kDestinationsMax);
   awaited_.reserve(kAwaitedTimestampsMax);
+}
+
+bool SendQueueLimit::needs_other_sockets(TimePoint now, std::int64_t queued) const {
+  return queued >= kBytesPerTimestamp && !budget_.has_fast_uplink(now) &&
+         (now - count_.at >= kCountLifetime || std::abs(queued - count_.own) >= kBytesPerTimestamp);
+}
+
+bool SendQueueLimit::is_host_full(TimePoint now, std::int64_t queued) const {
+  return now - count_.at < kCountLifetime && count_.others > kDestinationBytes &&
+         queued + count_.others > kHostBytes;
 }
 
 SendQueueLimit::Verdict SendQueueLimit::admit(TimePoint now, std::int64_t queued,
@@ -76,7 +98,9 @@ void SendQueueLimit::watch_uplink(TimePoint now, std::int64_t queued) {
 
 SendQueueLimit::Verdict SendQueueLimit::decide(TimePoint now, std::int64_t queued,
                                                const Batch& batch) {
-  if (queued < kSocketBytes / 2) {
+  const bool host_full = is_host_full(now, queued);
+  const std::int64_t socket_bytes = host_full && flows_ == Flows::heavy ? 0 : kSocketBytes;
+  if (queued < socket_bytes / 2) {
     destinations_.clear();
     awaited_.clear();
     return Verdict::send;
@@ -85,8 +109,11 @@ SendQueueLimit::Verdict SendQueueLimit::decide(TimePoint now, std::int64_t queue
   // This is all that is known behind a driver that gives no timestamps.
   note_departure(destination, destination.sent - queued);
   destination.advance_measurement(now);
-  const bool full = queued > kSocketBytes && !has_room(now, destination, batch.bytes);
+  const bool may_borrow = !host_full && destination.is_in_burst(now);
+  const bool full = queued > socket_bytes && !has_room(now, destination) &&
+                    !(may_borrow && budget_.take(now, batch.bytes));
   if (full) {
+    destination.was_full = true;
     if (now - destination.stamped_at < kProbeInterval * (1 << destination.probes))
       return Verdict::drop;
     destination.probes = std::min(destination.probes + 1, kProbeDoublingsMax);
@@ -101,11 +128,10 @@ SendQueueLimit::Verdict SendQueueLimit::decide(TimePoint now, std::int64_t queue
   return full ? Verdict::probe : Verdict::send_with_timestamp;
 }
 
-bool SendQueueLimit::has_room(TimePoint now, const Destination& destination, std::int64_t bytes) {
+bool SendQueueLimit::has_room(TimePoint now, const Destination& destination) const {
   if (now - destination.measured_since < kMeasurementMin && budget_.has_fast_uplink(now))
     return true;
-  return !destination.exceeds_limit(now) ||
-         (destination.is_in_burst(now) && budget_.take(now, bytes));
+  return !destination.exceeds_limit(now) || destination.waits_behind_burst(now);
 }
 
 void SendQueueLimit::on_timestamp(std::uint32_t number) {

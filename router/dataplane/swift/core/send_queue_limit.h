@@ -8,6 +8,8 @@
 //
 // A burst is not a standing queue. While a backlog is young and drains, it may exceed the limit by
 // what the host's BurstBudget allows.
+//
+// The allowances of many sockets add up, so they shrink while the host's total is high.
 #pragma once
 
 #include <chrono>
@@ -27,6 +29,9 @@ class SendQueueLimit {
   // So may this much for each destination, plus what drains toward it in kDelay.
   static constexpr std::int64_t kDestinationBytes = std::int64_t{64} << 10;
   static constexpr std::chrono::milliseconds kDelay{50};
+  // While all sockets together have more, bursts get nothing extra, and heavy flows only their
+  // destination's limit. The kernel counts up to this much for one burst of single datagrams.
+  static constexpr std::int64_t kHostBytes = 1'000'000;
   // Beyond so many destinations, the one with the smallest backlog is forgotten.
   static constexpr std::size_t kDestinationsMax = 64;
 
@@ -43,8 +48,19 @@ class SendQueueLimit {
     std::int64_t overhead = 0;  // what the kernel charges the socket beyond them
   };
 
+  enum class Flows : std::uint8_t { light, heavy };
+
   // `budget` outlives this.
-  explicit SendQueueLimit(BurstBudget& budget);
+  SendQueueLimit(BurstBudget& budget, Flows flows);
+
+  // Whether admit() needs a new count of what waits in the host's other sockets.
+  bool needs_other_sockets(TimePoint now, std::int64_t queued) const;
+  struct Count {
+    TimePoint at;
+    std::int64_t own = 0;
+    std::int64_t others = 0;
+  };
+  void set_count(const Count& count) { count_ = count; }
 
   // The socket has `queued` bytes waiting, as the kernel counts them.
   Verdict admit(TimePoint now, std::int64_t queued, const Batch& batch);
@@ -63,6 +79,7 @@ class SendQueueLimit {
     std::int64_t stamped = 0;
     TimePoint stamped_at;
     int probes = 0;  // since the last departure
+    bool was_full = false;
     std::int64_t measured_from = 0;
     TimePoint measured_since;
 
@@ -70,6 +87,7 @@ class SendQueueLimit {
     void advance_measurement(TimePoint now);
     bool exceeds_limit(TimePoint now) const;
     bool is_in_burst(TimePoint now) const;
+    bool waits_behind_burst(TimePoint now) const;
   };
   struct AwaitedTimestamp {
     std::uint32_t number = 0;
@@ -78,12 +96,15 @@ class SendQueueLimit {
   };
 
   Verdict decide(TimePoint now, std::int64_t queued, const Batch& batch);
-  bool has_room(TimePoint now, const Destination& destination, std::int64_t bytes);
+  bool is_host_full(TimePoint now, std::int64_t queued) const;
+  bool has_room(TimePoint now, const Destination& destination) const;
   void watch_uplink(TimePoint now, std::int64_t queued);
   Destination& find_or_add(const IpAddr& address);
   void note_departure(Destination& destination, std::int64_t position);
 
   BurstBudget& budget_;
+  Flows flows_;
+  Count count_;
   TimePoint watched_since_;
   std::int64_t watched_bytes_ = 0;  // queued at that time, or sent since
   // Neither grows beyond what the constructor reserves.

@@ -74,8 +74,12 @@ struct Host {
     if (queue.bytes == 0) ++queue.idle;
   }
 
+  void spend_burst_budget() {
+    REQUIRE(budget.take(now + std::chrono::hours(1), BurstBudget::kBytes));
+  }
+
   BurstBudget budget;
-  SendQueueLimit limit{budget};
+  SendQueueLimit limit{budget, SendQueueLimit::Flows::heavy};
   TimePoint now{std::chrono::hours(1)};
   std::array<Queue, 2> queues;
   std::uint32_t next_number = 0;
@@ -144,7 +148,7 @@ TEST_CASE("send queue limit: the sockets of a host share one budget for bursts")
   const TimePoint now{std::chrono::hours(1)};
   std::int64_t total = 0;
   for (int socket = 0; socket < 4; ++socket) {
-    SendQueueLimit limit(budget);
+    SendQueueLimit limit(budget, SendQueueLimit::Flows::light);
     std::int64_t queued = 0;
     while (limit.admit(now, queued, {.to = Ipv4Addr{1}, .bytes = 1500}) !=
            SendQueueLimit::Verdict::drop) {
@@ -154,6 +158,43 @@ TEST_CASE("send queue limit: the sockets of a host share one budget for bursts")
   }
   CHECK(total > 4 * SendQueueLimit::kSocketBytes + BurstBudget::kBytes - 10'000);
   CHECK(total < 4 * SendQueueLimit::kSocketBytes + BurstBudget::kBytes + 10'000);
+}
+
+// How much a socket accepts at once, while the host's other sockets hold `others` bytes.
+std::int64_t accepted_beside(std::int64_t others, SendQueueLimit::Flows flows) {
+  BurstBudget budget;
+  SendQueueLimit limit(budget, flows);
+  const TimePoint now{std::chrono::hours(1)};
+  for (std::int64_t queued = 0;; queued += 1500) {
+    if (limit.needs_other_sockets(now, queued))
+      limit.set_count({.at = now, .own = queued, .others = others});
+    const auto verdict = limit.admit(now, queued, {.to = Ipv4Addr{1}, .bytes = 1500});
+    if (verdict == SendQueueLimit::Verdict::drop) return queued;
+  }
+}
+
+TEST_CASE("send queue limit: a burst ends when all sockets together hold a megabyte") {
+  CHECK(accepted_beside(0, SendQueueLimit::Flows::light) > 750'000);
+  CHECK(accepted_beside(600'000, SendQueueLimit::Flows::light) == 400'500);
+}
+
+TEST_CASE("send queue limit: on a full host, only light flows keep their socket's allowance") {
+  CHECK(accepted_beside(1'000'000, SendQueueLimit::Flows::light) == 262'500);
+  const std::int64_t heavy = accepted_beside(1'000'000, SendQueueLimit::Flows::heavy);
+  CHECK(heavy > SendQueueLimit::kDestinationBytes);
+  CHECK(heavy < 85'000);
+}
+
+TEST_CASE("send queue limit: only a burst takes a stalled destination beyond 300 kB") {
+  for (const std::size_t destinations : {std::size_t{2}, 2 * SendQueueLimit::kDestinationsMax}) {
+    Host host;
+    host.spend_burst_budget();
+    host.queues[1].rate = 1000;
+    std::vector<Host::Flow> flows(destinations, {.rate = 1, .queue = 1});
+    flows[0] = {.rate = 100};
+    host.run(300, flows);
+    CHECK(host.queues[0].bytes < 300'000);
+  }
 }
 
 TEST_CASE("send queue limit: an uplink that has proved fast takes a burst without any budget") {
@@ -195,10 +236,7 @@ TEST_CASE("send queue limit: a slow or stalled destination and a fast one are in
 TEST_CASE("send queue limit: destinations behind one uplink share it") {
   Host host;
   host.queues[0].rate = 10;
-  std::vector<Host::Flow> flows{{.rate = 100}, {.rate = 10}, {.rate = 10}, {.rate = 1}};
-  // At first the flood passes for a burst, and the others wait behind it.
-  CHECK(host.run(1500, flows)[3].dropped < 50'000);
-  flows = host.run(10'000, flows);
+  const auto flows = host.run(10'000, {{.rate = 100}, {.rate = 10}, {.rate = 10}, {.rate = 1}});
   CHECK(host.queues[0].bytes < 350'000);
   CHECK(flows[1].sent > flows[0].sent / 2);
   CHECK(flows[3].dropped == 0);
@@ -207,8 +245,9 @@ TEST_CASE("send queue limit: destinations behind one uplink share it") {
 TEST_CASE("send queue limit: a destination recovers after the kernel has dropped its queue") {
   Host host;
   const std::vector<Host::Flow> flows{{.rate = 100}, {.rate = 10, .queue = 1}};
+  host.spend_burst_budget();
   host.run(100, {flows[0]});
-  CHECK(host.run(200, flows)[1].dropped > 0);
+  CHECK(host.run(100, flows)[1].dropped > 0);
   host.queues[1] = {.rate = 100, .packets = {}};
   host.run(100, flows);
   CHECK(host.run(1000, flows)[1].dropped == 0);
