@@ -115,8 +115,7 @@ class Machine:
 
     def expose(self, *words: str) -> str:
         """As the guides do it: only a gateway forwards, if this version offers the choice."""
-        closed = not self.is_gateway and "--no-forward" in self.weave("expose", "--help")
-        return self.weave("expose", *["--no-forward"] * closed, *words)
+        return self.weave("expose", *([] if self.is_gateway else ["--no-forward"]), *words)
 
     def sign(self, *words: str, stdin: str = "") -> str:
         """Status 3 means that the change is stored, but not in force everywhere."""

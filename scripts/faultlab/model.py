@@ -139,7 +139,7 @@ class _Walk:
     def _from_stranger(self, far: str) -> Verdict:
         """security.md. No route of a deployment covers the stranger's address."""
         world, host = self._world, self._world.hosts[self._entry]
-        if not host.forwards:
+        if not host.is_gateway:
             return Verdict(False, f"{host.name} has forward-from = none",
                            hosts=frozenset({host.name}))
         found = self._across([far], {self._probe.source, host.name})

@@ -181,7 +181,7 @@ def _software(world: World, one: Line) -> None:
 
 def _release(world: World, one: Line) -> None:
     host = world.hosts[one.words[0]]
-    host.released = host.has_older_state = True
+    host.released = True
 
 
 def _sleeve(world: World, one: Line) -> None:
@@ -230,7 +230,6 @@ def _replace(world: World, one: Line) -> None:
     _need("docker" not in world.hosts[one.words[0]].software, "it runs Docker")
     _need(not any(other.value("by") for other in world.done), "there is a second administrator")
     host = world.hosts[one.words[0]]
-    host.has_older_state = host.released
 
 
 def _tag(world: World, one: Line) -> None:
@@ -285,7 +284,6 @@ def _reinstall(world: World, one: Line) -> None:
     _need(not any(other.kind == "visitor" for other in world.done),
           "an ephemeral host may need it in order to expire")
     host.installation += 1
-    host.has_older_state = host.released
     host.tagged = host.ephemeral = False
 
 

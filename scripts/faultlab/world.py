@@ -55,7 +55,6 @@ class Host:
     is_on_private_network: bool = False
     has_second_uplink: bool = False
     is_gateway: bool = False  # its administrator runs `weave expose` without --no-forward
-    has_older_state: bool = False  # the release has created it
     hub: str = ""  # through which it joined
     member: bool = False
     revoked: bool = False
@@ -73,11 +72,6 @@ class Host:
     @property
     def number(self) -> int:
         return int(self.name[1:])
-
-    @property
-    def forwards(self) -> bool:
-        """Whether anybody may route into the mesh through it."""
-        return self.is_gateway or self.released or self.has_older_state
 
     @property
     def identity(self) -> str:

@@ -120,12 +120,12 @@ class Overload(unittest.TestCase):
 
 
 class Model(unittest.TestCase):
-    def test_a_stranger_passes_only_a_gateway_or_a_host_that_the_release_has_set_up(self):
+    def test_a_stranger_passes_only_a_gateway_whatever_its_version(self):
         for layout, steps, passes in (
                 ("", "", False), ("", "exit h3 for h1\nroute 192.168.1.0/24 h3", False),
                 ("", "kill h3", False), ("stranger h3 forward", "", True),
-                ("lan 2 h3 via=h3", "", True), ("release h3", "upgrade h3", True),
-                ("release h3", "upgrade h3\nreinstall h3", False), ("", "rollback h3", True),
+                ("lan 2 h3 via=h3", "", True), ("release h3", "upgrade h3", False),
+                ("release h3", "upgrade h3\nreinstall h3", False), ("", "rollback h3", False),
                 ("", "rollback h3\nupgrade h3", False)):
             text = MESH.replace("init", f"{layout}\ninit") + steps
             found = model.verdict(transitions.check(deployment.parse(text)),
