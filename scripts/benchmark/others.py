@@ -177,8 +177,7 @@ def wireguard_go(bare):
                      *netns.command(ns, "wg", "set", DEVICE, "listen-port", "51820",
                                     "private-key", keys[n][0], "peer", keys[3 - n][1],
                                     "allowed-ips", "0.0.0.0/0", "endpoint",
-                                    f"{underlay.address(3 - n)}:51820",
-                                    "persistent-keepalive", "5"))
+                                    f"{underlay.address(3 - n)}:51820"))
         yield _routed(daemons, pods, WIREGUARD_MTU)
 
 
