@@ -60,6 +60,13 @@ bool LanNeighbors::is_guess(Endpoint at) const {
 void LanNeighbors::on_public_link(PeerName peer, PeerUid run, Endpoint at) {
   if (public_.size() == kAddressBookMax && !public_.contains(peer)) public_.erase(public_.begin());
   public_[peer] = {run, at};
+  if (run != PeerUid()) note_met_publicly(peer);
+}
+
+void LanNeighbors::note_met_publicly(PeerName peer) {
+  if (met_publicly_.size() == kAddressBookMax && !met_publicly_.contains(peer))
+    met_publicly_.erase(met_publicly_.begin());
+  met_publicly_.insert(peer);
 }
 
 std::optional<Endpoint> LanNeighbors::public_address(PeerName peer, PeerUid run) const {

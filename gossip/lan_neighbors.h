@@ -39,6 +39,9 @@ class LanNeighbors {
   // That run of the peer was seen at a public address. The run is unknown if it only reports it.
   void on_public_link(PeerName peer, PeerUid run, Endpoint at);
   std::optional<Endpoint> public_address(PeerName peer, PeerUid run) const;
+  // Any run of the peer had a link at a public address, of either family.
+  void note_met_publicly(PeerName peer);
+  bool was_met_publicly(PeerName peer) const { return met_publicly_.contains(peer); }
   // Of any run, for when the private network fails.
   std::optional<Endpoint> last_public_address(PeerName peer) const;
   // Those that the peer reports for this private address, unless they are also ours. IPv4 is first.
@@ -51,6 +54,7 @@ class LanNeighbors {
 
   Reported reported_;
   std::map<PeerName, std::pair<PeerUid, Endpoint>> public_;
+  std::set<PeerName> met_publicly_;
   std::set<std::pair<PeerName, Endpoint>> unusable_;  // until the peer reports other addresses
 };
 

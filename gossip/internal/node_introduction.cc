@@ -62,7 +62,9 @@ std::optional<Endpoint> Node::public_address(const PeerLink& link) const {
 // Even a link that is closed as a duplicate tells the address, which matters after a restart.
 void Node::note_public_address(const PeerLink& link) {
   const IpAddr& remote = link.remote.ip;
-  if (!remote.is_ipv4() || is_private_address(remote) || !link.proxy_target.empty()) return;
+  if (is_private_address(remote) || !link.proxy_target.empty()) return;
+  // More hosts can dial an IPv4 address, so the address checks look for one first.
+  if (!remote.is_ipv4()) return discovery_.lan().note_met_publicly(link.theirs->name);
   on_seen_at(link, link.outbound ? with_real_port(link) : address_of(link));
 }
 

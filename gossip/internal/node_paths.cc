@@ -94,11 +94,9 @@ bool Node::name_predecessor(PeerLink& dial) {
 bool Node::has_left_public_address(const PeerLink& link) const {
   const PeerName peer = link.theirs->name;
   const LanNeighbors& lan = discovery_.lan();
-  // An address that the peer has only reported belongs to no run.
-  const bool was_public = lan.last_public_address(peer) && !lan.public_address(peer, PeerUid());
   return link.established && is_private_address(link.remote.ip) &&
          (book_.public_address(peer, link.remote.ip) ||
-          (was_public && !lan.public_addresses(peer, link.remote.ip).empty()));
+          (lan.was_met_publicly(peer) && !lan.public_addresses(peer, link.remote.ip).empty()));
 }
 
 void Node::keep_public_address(const PeerLink& link) {

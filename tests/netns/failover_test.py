@@ -75,7 +75,6 @@ def private_network_fails():
         move_to_private()
 
 
-@slow
 def private_network_fails_with_ipv6():
     public = ("2001:db8::1", "2001:db8::2")
     with running(*TWO_HOSTS, "--underlay", "ipv6", "--", "--host=::"):
