@@ -92,6 +92,7 @@ void DockerService::on_upkeep() {
 }
 
 void DockerService::on_networks() {
+  if (const auto& all = watch_->state().networks; all && networks_changed_) networks_changed_(*all);
   steer_queries();
   const DockerNet* network = network_on(watch_->state(), options_.bridge);
   if (setup_.block || changing_ || network == nullptr || !network->block) return;

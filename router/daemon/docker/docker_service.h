@@ -57,6 +57,8 @@ class DockerService final : public DockerControl {
   }
   bool follows() const { return watch_ && watch_->follows(); }
   void on_containers_change(std::function<void()> handler) { changed_ = std::move(handler); }
+  using OnNetworks = std::function<void(const std::vector<DockerNet>&)>;
+  void on_networks_change(OnNetworks handler) { networks_changed_ = std::move(handler); }
   // The addresses that Docker assigns.
   const std::optional<Cidr>& block() const { return setup_.block; }
   void on_block_change(std::function<void()> handler) {
@@ -97,6 +99,7 @@ class DockerService final : public DockerControl {
   std::optional<DockerNames> container_names_;  // none with --no-dns
   std::unique_ptr<DockerWatch> watch_;
   std::function<void()> changed_;
+  OnNetworks networks_changed_;
   bool changing_ = false;  // a request is under way
   bool looking_ = false;
   TimePoint claim_at_{};
