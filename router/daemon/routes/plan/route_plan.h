@@ -31,7 +31,10 @@ struct RouteSettings {
   std::optional<Cidr> docker_block;
   bool dns_via_exit = false;
   std::vector<IpNet> forward_from;  // sources that may enter the mesh by any interface
+  std::vector<IpNet> service_ranges;
+  bool may_serve_dns = false;
   HostBridges bridges;
+  std::set<std::string> docker_bridges;  // they need not exist
 };
 
 struct RoutePlan {
