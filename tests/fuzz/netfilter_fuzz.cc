@@ -43,6 +43,7 @@ extern "C" int fuzz_netfilter(const std::uint8_t* data, std::size_t size) {
     check_removal(*tables);
     for (const IptablesTable& table : *tables) {
       if (auto gate = iptables_gate(table)) check_gate(*gate);
+      static_cast<void>(render_mesh_exemption(table, "weave"));
     }
   }
   static_cast<void>(plan_weave_set_removal(text));

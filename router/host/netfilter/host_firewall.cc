@@ -178,6 +178,15 @@ Result<void, Failure> carry_out(const IptablesGate& gate, const GateVerdict& ver
   return gate.iptables.restore(input);
 }
 
+void keep_mesh_exemption(const IptablesGate& gate, std::string_view bridge, Forwarding& out) {
+  const std::string input = render_mesh_exemption(gate.filter, bridge);
+  if (input.empty()) return;
+  const std::string name = gate.iptables.name() + " DOCKER-USER";
+  if (const auto done = gate.iptables.restore(input); !done)
+    return out.problems.push_back(name + ": " + done.error().text);
+  out.changed.push_back(name);
+}
+
 // Some owners let nobody else change their table: then their own rules must let pods out.
 void settle(linux_net::Nft& nft, const NftGate& gate, const GateVerdict& verdict,
             std::string_view bridge, Forwarding& out) {
@@ -218,6 +227,7 @@ Forwarding accept_forwarding(std::string_view bridge) {
   for (const Iptables& iptables : iptables_of_both_families()) {
     auto gate = read_gate(iptables, out.problems);
     if (!gate) continue;
+    keep_mesh_exemption(*gate, bridge, out);
     const GateVerdict verdict = judge(gate->gate, bridge);
     settle(iptables.name() + " FORWARD", verdict, carry_out(*gate, verdict, bridge), out);
   }
@@ -233,6 +243,7 @@ std::vector<std::string> withdraw_forwarding() {
   for (const Iptables& iptables : iptables_of_both_families()) {
     auto gate = read_gate(iptables, out.problems);
     if (!gate) continue;
+    keep_mesh_exemption(*gate, "", out);
     const GateVerdict verdict = withdrawal(gate->gate);
     settle(iptables.name() + " FORWARD", verdict, carry_out(*gate, verdict, ""), out);
   }

@@ -95,6 +95,48 @@ std::string iptables_accept(std::string_view direction, std::string_view bridge)
          std::string(kOurComment) + std::string(bridge) + "\" -j ACCEPT";
 }
 
+std::string delete_ours(const IptablesRule& rule, std::size_t number) {
+  const std::string device(rule.option(rule.option("-i").empty() ? "-o" : "-i"));
+  return render_deletion(rule, number,
+                         is_plain_word(device) ? std::string(kOurComment) + device : "");
+}
+
+bool has_one_caller(const Gate& gate, const std::string& chain) {
+  std::ptrdiff_t callers = 0;
+  for (const auto& [name, rules] : gate.rules)
+    callers += std::ranges::count(rules, chain, &GateRule::jumps_to);
+  return callers == 1;
+}
+
+bool only_logs_and_drops(const IptablesTable& filter, const std::string& chain) {
+  return std::ranges::all_of(filter.rules, [&](const IptablesRule& rule) {
+    const std::string_view target = rule.option("-j");
+    return rule.chain != chain || target == "LOG" || target == "NFLOG" ||
+           drops_all(iptables_rule(rule, filter), {});
+  });
+}
+
+// The index of the final drop in DOCKER-USER, and in the chains that only continue it. An exemption
+// in a chain with several callers could undo an explicit drop, so it goes before the jump.
+std::map<std::string, std::size_t> final_drops(const IptablesTable& filter, const Gate& gate) {
+  std::map<std::string, std::size_t> out;
+  if (!gate.rules.contains(std::string(kDockerUserChain))) return out;
+  const std::set<std::string> dropping = dropping_chains(gate);
+  for (std::vector<std::string> chains{std::string(kDockerUserChain)}; !chains.empty();) {
+    const auto& [chain, rules] = *gate.rules.find(chains.back());
+    chains.pop_back();
+    for (std::size_t i = 0; i < rules.size() && !out.contains(chain); ++i) {
+      if (!drops_all(rules[i], dropping)) continue;
+      if (rules[i].drops || only_logs_and_drops(filter, rules[i].jumps_to)) {
+        out[chain] = i;
+      } else if (is_plain_word(rules[i].jumps_to) && has_one_caller(gate, rules[i].jumps_to)) {
+        chains.push_back(rules[i].jumps_to);
+      }
+    }
+  }
+  return out;
+}
+
 }  // namespace
 
 std::optional<std::size_t> drops_at(const Gate& gate) {
@@ -154,9 +196,7 @@ std::string render_iptables(const IptablesTable& filter, const GateVerdict& verd
   for (const IptablesRule& rule : filter.rules) {
     if (rule.chain != "FORWARD") continue;
     if (std::find(verdict.ours.begin(), verdict.ours.end(), place) != verdict.ours.end()) {
-      const std::string device(rule.option(rule.option("-i").empty() ? "-o" : "-i"));
-      out += render_deletion(rule, place + 1 - deleted++,
-                             is_plain_word(device) ? std::string(kOurComment) + device : "");
+      out += delete_ours(rule, place + 1 - deleted++);
     }
     ++place;
   }
@@ -167,6 +207,35 @@ std::string render_iptables(const IptablesTable& filter, const GateVerdict& verd
            " " + iptables_accept("-i", bridge) + "\n";
   }
   return out + "COMMIT\n";
+}
+
+std::string render_mesh_exemption(const IptablesTable& filter, std::string_view bridge) {
+  const auto gate = iptables_gate(filter);
+  if (!gate) return "";
+  const std::string name(bridge);
+  const std::string exemption = "-i " + name + " -o " + name + " -m comment --comment \"" +
+                                std::string(kOurComment) + name + "\" -j RETURN";
+  std::map<std::string, std::size_t> drops, read, kept;  // by chain
+  if (!bridge.empty()) drops = final_drops(filter, *gate);
+  // Deletions come first, because one by text would also match a rule that was just inserted.
+  std::string deletions, insertions;
+  bool is_right = true;
+  std::size_t found = 0;
+  for (const IptablesRule& rule : filter.rules) {
+    if (rule.chain == gate->chain || !is_plain_word(rule.chain)) continue;
+    const std::size_t index = read[rule.chain]++;
+    const auto drop = drops.find(rule.chain);
+    if (rule.option("--comment").starts_with(kOurComment) && rule.option("-j") == "RETURN") {
+      ++found;
+      is_right &= drop != drops.end() && drop->second == index + 1 && rule.text == exemption;
+      deletions += delete_ours(rule, kept[rule.chain] + 1);
+      continue;
+    }
+    const std::size_t number = ++kept[rule.chain];
+    if (drop != drops.end() && drop->second == index)
+      insertions += "-I " + rule.chain + " " + std::to_string(number) + " " + exemption + "\n";
+  }
+  return is_right && found == drops.size() ? "" : "*filter\n" + deletions + insertions + "COMMIT\n";
 }
 
 }  // namespace weft::netfilter

@@ -66,6 +66,11 @@ std::optional<Gate> iptables_gate(const IptablesTable& filter);
 std::string render_iptables(const IptablesTable& filter, const GateVerdict& verdict,
                             std::string_view bridge);
 
+// With br_netfilter, a DOCKER-USER chain that ends with a drop would cut the mesh. This input for
+// iptables-restore --noflush exempts traffic within the bridge from that drop alone. Without a
+// bridge, it removes the exemption. Empty: nothing to do.
+std::string render_mesh_exemption(const IptablesTable& filter, std::string_view bridge);
+
 struct NftGate {
   std::string family;  // as in nft's language
   std::string table;

@@ -65,6 +65,43 @@ TEST_CASE("forward gate: an allow list in DOCKER-USER is never bypassed") {
   CHECK(plan(filter("DROP", ours + list, chain)).ends_with(inserted(2) + "COMMIT\n"));
 }
 
+constexpr const char* kExemption =
+    " -i weave -o weave -m comment --comment \"weft: pods of the bridge weave\" -j RETURN\n";
+
+std::string exempt(const std::string& rules, std::string_view bridge = "weave") {
+  return render_mesh_exemption(filter("DROP", rules, ":DOCKER-USER - [0:0]\n:list - [0:0]\n"),
+                               bridge);
+}
+
+std::string exemption(const std::string& command) {
+  return "*filter\n" + command + kExemption + "COMMIT\n";
+}
+
+TEST_CASE("forward gate: the mesh escapes only the final drop of DOCKER-USER") {
+  const std::string some = "-A DOCKER-USER -d 10.32.0.9 -j DROP\n",
+                    all = "-A DOCKER-USER -j DROP\n";
+  const std::string ours = std::string("-A DOCKER-USER") + kExemption;
+  CHECK(exempt("").empty());
+  CHECK(exempt(some).empty());
+  CHECK(exempt(some + all + "-A DOCKER-USER -j RETURN\n") == exemption("-I DOCKER-USER 2"));
+  CHECK(exempt(some + ours + all).empty());
+  CHECK(exempt(ours + some + all) ==
+        exemption(std::string("-D DOCKER-USER") + kExemption + "-I DOCKER-USER 2"));
+  CHECK(exempt(some + ours) == exemption("-D DOCKER-USER"));
+  CHECK(exempt(ours + all, "") == exemption("-D DOCKER-USER"));
+}
+
+TEST_CASE("forward gate: an exemption undoes no explicit drop in a chain behind DOCKER-USER") {
+  const std::string some = "-A DOCKER-USER -d 10.32.0.9 -j list\n",
+                    all = "-A DOCKER-USER -j list\n";
+  const std::string explicit_drop = "-A list -p udp -j DROP\n", last = "-A list -j DROP\n";
+  CHECK(exempt(some + all + "-A list -j LOG\n" + last) == exemption("-I DOCKER-USER 2"));
+  CHECK(exempt(all + explicit_drop + last) == exemption("-I list 2"));
+  CHECK(exempt(all + explicit_drop + "-A list" + kExemption + last).empty());
+  CHECK(exempt(some + all + explicit_drop + last).empty());
+  CHECK(exempt(all + "-A list -j list\n" + last).empty());
+}
+
 TEST_CASE("forward gate: chains that jump to one another in a ring end the search") {
   const auto table =
       filter("ACCEPT", "-A FORWARD -j a\n-A a -j b\n-A b -j a\n", ":a - [0:0]\n:b - [0:0]\n");
