@@ -94,6 +94,10 @@ class Dockerd:
         self.run("sh", "-c", f'pid=$(cat /run/docker.pid) && kill -{signal} $pid && '
                              'while kill -0 $pid 2>/dev/null; do sleep 0.05; done')
 
+    def drop_isolation(self) -> None:
+        """Imitates Docker 29, which has no such chain, until Docker next creates a network."""
+        self.run("iptables", "-F", "DOCKER-ISOLATION-STAGE-2", check=False)
+
     def serve(self, name: str, *options: str) -> None:
         """A container that lives until it is ended, and ends at once then."""
         self.docker("run", "-d", "--name", name, "--stop-signal", "KILL", *options, IMAGE, "sleep",

@@ -257,7 +257,9 @@ std::vector<IpNet> HostNetwork::forward_from() const {
 
 // Whether it forwards from any network, although no option asks for that.
 bool HostNetwork::is_open_by_default() const {
-  if (!gateway_ || options_.forward_from || options_.route_table != 0) return false;
+  if (options_.forward_from || forward_from().empty()) return false;
+  // A route table does ask for it, but an empty list looks as if it admitted nobody.
+  if (options_.route_table != 0 && !options_.forward_from_given) return false;
   return std::ranges::any_of(kFamilies, [this](Family family) {
     if (!mapping_.has(family) || subnets(family).empty()) return false;
     const auto forwards = net::read_sysctl(family == Family::ipv4 ? "net/ipv4/ip_forward"
@@ -270,9 +272,11 @@ void HostNetwork::add_conditions(Conditions& out) const {
   if (is_open_by_default()) {
     out.push_back(Condition::advice(
         "forwarding-open"_code,
-        "any machine on this host's networks can reach all containers through it; set "
-        "forward-from = \"none\" (--forward-from=none), or list the subnets that need this "
-        "gateway"));
+        std::string(options_.forward_from_given ? "an empty forward-from means any here, so "
+                                                : "") +
+            "any machine on this host's networks can reach all containers through it; set "
+            "forward-from = \"none\" (--forward-from=none), or list the subnets that need this "
+            "gateway"));
   }
   // It is advice, because the CNI plugin's `mtu` asks for it, and TCP works.
   if (!undersized_.empty()) {

@@ -149,10 +149,12 @@ Result<void, Failure> take_forward_from(const std::string& text,
   if (value.empty()) return {};
   std::vector<IpNet>& sources = into.emplace();
   if (value == "none") return {};
-  const std::string list = value == "any" ? "0.0.0.0/0,::/0" : value;
-  for (const std::string_view word : split(list, ',')) {
-    if (const auto done = take_trusted(std::string(trim(word)), sources); !done)
-      return Failure{done.error().text + "; give a list of CIDRs, or only 'any' or 'none'"};
+  for (const std::string_view word : split(value, ',')) {
+    if (trim(word) == "any") {
+      sources.insert(sources.end(), {IpNet::all(Family::ipv4), IpNet::all(Family::ipv6)});
+    } else if (const auto done = take_trusted(std::string(trim(word)), sources); !done) {
+      return Failure{done.error().text + "; give a list of CIDRs and 'any', or only 'none'"};
+    }
   }
   return {};
 }
@@ -311,8 +313,15 @@ void declare_routes(CLI::App& app, Options& options) {
       [&options] { options.no_masquerade.clear(); },
       [&options](const std::string& word) { return take_trusted(word, options.no_masquerade); });
   add(app, "--forward-from", "Who may enter the mesh by other interfaces: CIDRs, any or none",
-      [&options](const std::string& text) { return take_forward_from(text, options.forward_from); })
+      [&options](const std::string& text) {
+        options.forward_from_given = true;
+        return take_forward_from(text, options.forward_from);
+      })
       ->type_name(std::string(kListType));
+  add_list(
+      app, "--service-range", "CIDRs of Kubernetes' ClusterIPs, which --forward-from then covers",
+      [&options] { options.service_ranges.clear(); },
+      [&options](const std::string& word) { return take_trusted(word, options.service_ranges); });
   add(app, "--routes", "Subnet routes without an admin key: 'PREFIX via HOST,HOST; ...'",
       [&options](const std::string& text) -> Result<void, Failure> {
         routes::RouteList list = routes::parse_route_list(text);

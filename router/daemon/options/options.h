@@ -90,6 +90,8 @@ struct Options {
   bool no_masq_local = false;
   // Sources that may enter the mesh by other interfaces. Not set: see HostNetwork::forward_from().
   std::optional<std::vector<IpNet>> forward_from;
+  bool forward_from_given = false;        // also with an empty value, which leaves it unset
+  std::vector<IpNet> service_ranges;      // of Kubernetes' ClusterIPs
   std::vector<IpNet> no_masquerade;       // destinations
   bool accept_routes = true;              // false: this host installs no subnet route
   std::vector<routes::RouteLine> routes;  // beside the signed ones

@@ -13,6 +13,7 @@
 #include "router/daemon/edges/host_network.h"
 #include "router/daemon/edges/mesh_config.h"
 #include "router/daemon/options/mesh_options.h"
+#include "router/daemon/routes/plan/forward_plan.h"
 #include "router/daemon/routes/route_check.h"
 #include "router/daemon/state/state_writer.h"
 #include "router/daemon/status/hosts_format.h"
@@ -84,7 +85,7 @@ std::optional<int> smallest_link_mtu(const MeshRoutes::Parts& parts) {
 
 MeshRoutes::MeshRoutes(Parts parts, const RouteMemory& memory)
     : parts_(std::move(parts)),
-      installer_(parts_.loop, parts_.options),
+      installer_(parts_.loop, parts_.options, counters_),
       proxies_(parts_.loop, parts_.options, [this] { timer_.arm(parts_.loop.now()); }),
       planner_(parts_.loop.now(), parts_.node.name(), parts_.options.nickname, memory),
       stored_memory_(memory),
@@ -97,10 +98,18 @@ MeshRoutes::MeshRoutes(Parts parts, const RouteMemory& memory)
     timer_.arm(parts_.loop.now());
   });
   parts_.docker.on_block_change([this] { static_cast<void>(update_nat()); });
+  parts_.docker.on_networks_change([this](const std::vector<DockerNet>& networks) {
+    docker_guessed_.clear();
+    docker_listed_.clear();
+    for (const DockerNet& network : networks)
+      if (!network.bridge.empty()) docker_listed_.insert(network.bridge);
+    static_cast<void>(update_nat());
+  });
 }
 
 Result<void, Failure> MeshRoutes::start() {
-  if (auto found = read_host_bridges(parts_.options.bridge)) bridges_ = std::move(*found);
+  if (auto found = read_host_bridges(parts_.options.bridge)) set_bridges(std::move(*found));
+  docker_listed_ = counters_.read_docker_bridges();
   static_cast<void>(restore());
   return update_nat();
 }
@@ -146,9 +155,19 @@ void MeshRoutes::watch(host_watch::HostWatcher& watcher) {
 host_watch::Finding MeshRoutes::follow_bridges() {
   const auto found = read_host_bridges(parts_.options.bridge);
   if (!found) return {.wrong = {to_string(found.error())}};
+  if (bridges_ == *found) return {};
+  set_bridges(*found);
   // A failure is reported by the table's own check.
-  if (std::exchange(bridges_, *found) != *found) static_cast<void>(update_nat());
+  static_cast<void>(update_nat());
   return {};
+}
+
+void MeshRoutes::set_bridges(HostBridges bridges) {
+  bridges_ = std::move(bridges);
+  if (parts_.docker.follows()) return;
+  docker_guessed_.clear();
+  for (const std::string& bridge : bridges_.local)
+    if (is_named_like_dockers(bridge)) docker_guessed_.insert(bridge);
 }
 
 // Returns whether the list has changed.
@@ -284,6 +303,8 @@ RoutePlan MeshRoutes::make_plan() const {
       read_route_settings(parts_.options, parts_.peer, parts_.network, parts_.docker);
   settings.udp_ports = parts_.udp_ports;
   settings.bridges = bridges_;
+  settings.docker_bridges = docker_listed_;
+  settings.docker_bridges.insert(docker_guessed_.begin(), docker_guessed_.end());
   const auto is_on_network = [](const routes::Decision& route) {
     return route.state == routes::State::gateway || route.state == routes::State::local;
   };
@@ -312,7 +333,7 @@ host_watch::Finding MeshRoutes::install() {
   return found;
 }
 
-RoutesStatus MeshRoutes::status() const {
+RoutesStatus MeshRoutes::status() {
   const peer::ConfigNews& news = parts_.config.news();
   const auto* document = news.document(trust::ConfigKind::routes);
   RoutesStatus out{.decisions = decisions(),
@@ -326,6 +347,13 @@ RoutesStatus MeshRoutes::status() const {
                    .bypassing = bypassing_};
   for (const auto& [name, client] : planner_.replaced_clients())
     out.replaced_clients.push_back({name, client.nickname, client.other_exit});
+  for (const Family family : kFamilies)
+    counters_.read(parts_.loop.now(), family);
+  out.filter_drops = counters_.totals();
+  for (const auto& [device, address] : bridges_.addresses) {
+    if (counters_.has_dropped_recently(device, address.family()))
+      out.blocked_docker_subnets[address.subnet()] = device;
+  }
   return out;
 }
 

@@ -53,7 +53,7 @@ class MeshRoutes {
   Result<void, Failure> start();
   // Call it after the bridge's part, which must be repaired first. Outlives `watcher`.
   void watch(host_watch::HostWatcher& watcher);
-  RoutesStatus status() const;
+  RoutesStatus status();
   const std::vector<routes::Decision>& decisions() const { return planner_.decisions(); }
   // Fails only for IPv4. The watcher reports a kernel without NAT for IPv6.
   Result<void, Failure> update_nat();
@@ -66,6 +66,7 @@ class MeshRoutes {
   void on_timer();
   host_watch::Finding restore();
   host_watch::Finding follow_bridges();
+  void set_bridges(HostBridges bridges);
   // Decides again; returns whether anything that it depends on has changed.
   bool decide();
   RoutePlan make_plan() const;
@@ -78,6 +79,7 @@ class MeshRoutes {
   void log_changes();
 
   Parts parts_;
+  FilterCounters counters_;
   RouteInstaller installer_;
   ProxyAddresses proxies_;
   SurroundingsReader reader_;
@@ -91,6 +93,8 @@ class MeshRoutes {
   std::optional<rules::Mode> access_;
   RouteSurroundings around_;
   HostBridges bridges_;
+  // Docker's bridges: as it has last listed them, and by their names while it does not answer.
+  std::set<std::string> docker_listed_, docker_guessed_;
   std::map<IpNet, std::string> obstacles_;  // see RoutesStatus
   bool unguarded_ = false;
   std::vector<std::string> bypassing_;

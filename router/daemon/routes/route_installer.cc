@@ -126,11 +126,13 @@ host_watch::Finding RouteInstaller::install_nat(const RoutePlan& plan, Family fa
   const auto rules = plan.nat.find(family);
   if (rules == plan.nat.end()) return {};
   const linux_net::ForwardRules& filter = plan.filters.at(family);
-  const auto change = nat_.at(family).keep(linux_net::render_host_rules(rules->second) +
-                                           linux_net::render_inbound_filter(filter) +
-                                           linux_net::render_invalid_filter(filter));
+  counters_.read(loop_.now(), family);
+  const auto change = nat_.at(family).keep(
+      linux_net::render_host_rules(rules->second) + linux_net::render_inbound_filter(filter) +
+      linux_net::render_inbound_additions(filter) + linux_net::render_invalid_filter(filter));
   if (!change) return {.wrong = {change.error().text}};
   if (*change == TableChange::none) return {};
+  counters_.on_table_replaced(family);
   scan_due_ = true;
   if (*change == TableChange::replaced) return {};
   return {.put_back = {*change == TableChange::rules_restored ? "its rules" : "all of it"}};

@@ -9,6 +9,7 @@
 
 #include "router/daemon/options/options.h"
 #include "router/daemon/routes/boot_guard.h"
+#include "router/daemon/routes/filter_counters.h"
 #include "router/daemon/routes/plan/route_plan.h"
 #include "router/host/linux/owned_table.h"
 #include "router/host/watch/host_watcher.h"
@@ -18,8 +19,11 @@ namespace weft::daemon {
 
 class RouteInstaller {
  public:
-  RouteInstaller(io::EventLoop& loop, const Options& options)
-      : bridge_(options.bridge),
+  // `loop` and `counters` outlive this.
+  RouteInstaller(io::EventLoop& loop, const Options& options, FilterCounters& counters)
+      : loop_(loop),
+        counters_(counters),
+        bridge_(options.bridge),
         boot_guard_(loop, options.db_prefix + linux_net::kBootGuardFile),
         helper_(loop) {}
 
@@ -39,6 +43,8 @@ class RouteInstaller {
   void keep_table(Family family, const std::string& text, host_watch::Finding& out);
   void delete_stale_flows();
 
+  io::EventLoop& loop_;
+  FilterCounters& counters_;
   std::string bridge_;
   Tables nat_ = tables_named(linux_net::kNftTable);
   Tables tables_ = tables_named(linux_net::kRoutesNftTable);

@@ -30,7 +30,9 @@ RouteSettings read_route_settings(const Options& options, const peer::Peer& peer
                     .no_masq_local = options.no_masq_local,
                     .docker_block = docker.block(),
                     .dns_via_exit = options.dns.via_exit,
-                    .forward_from = network.forward_from()};
+                    .forward_from = network.forward_from(),
+                    .service_ranges = options.service_ranges,
+                    .may_serve_dns = options.dns.names};
   if (options.ipam) out.ranges = out.mapping.of(options.ipam->range);
   out.subnets[Family::ipv4] = network.subnets(Family::ipv4);
   if (out.mapping.has(Family::ipv6)) out.subnets[Family::ipv6] = network.subnets(Family::ipv6);

@@ -175,13 +175,9 @@ Result<HostBridges> read_host_bridges(const std::string& own) {
   if (!nl) return nl.error();
   const auto links = linux_net::list_links(*nl);
   if (!links) return links.error();
-  HostBridges out{.own_addresses = {}, .local = find_local_bridges(*links, own)};
-  const auto bridge = std::ranges::find(*links, own, &linux_net::Link::name);
-  if (bridge == links->end()) return out;
-  auto addresses = linux_net::link_addrs(*nl, bridge->index);
+  const auto addresses = linux_net::list_addrs(*nl);
   if (!addresses) return addresses.error();
-  out.own_addresses = std::move(*addresses);
-  return out;
+  return classify_interfaces(*links, *addresses, own);
 }
 
 ProxyAddresses::ProxyAddresses(io::EventLoop& loop, const Options& options,

@@ -114,6 +114,19 @@ void add_replaced_clients(const Snapshot& snapshot, Conditions& out) {
 }
 
 // A container may have no use for the subnet routes, so missing those is only advice.
+void add_blocked_docker_networks(const RoutesStatus& status, Conditions& out) {
+  Conditions blocked;
+  for (const auto& [subnet, bridge] : status.blocked_docker_subnets) {
+    blocked.push_back(Condition::advice(
+        "docker-network-blocked"_code,
+        "packets from Docker's network " + subnet.text() + " (" + bridge +
+            ") to the mesh were dropped; if its containers need the mesh, attach them to the "
+            "network weave or, with Docker 29 or newer, add the subnet to forward-from",
+        subnet.text()));
+  }
+  append_some(out, std::move(blocked), "Docker networks");
+}
+
 void add_bypassing_containers(const RoutesStatus& status, Conditions& out) {
   const bool has_exit = std::ranges::any_of(status.decisions, &routes::Decision::is_our_exit);
   const std::string what = has_exit ? "the exit host" : "the subnet routes";
@@ -258,6 +271,7 @@ void add_route_conditions(const Snapshot& snapshot, Conditions& out) {
   append_some(out, std::move(weak), "routes; see weave route");
   add_replaced_clients(snapshot, out);
   add_bypassing_containers(status, out);
+  add_blocked_docker_networks(status, out);
   if (status.unguarded) {
     out.push_back(Condition::advice(
         "route-unguarded"_code,
@@ -281,6 +295,9 @@ void add_route_metrics(const RoutesStatus& status, MetricsText& out) {
   out.counter("weft_config_rejected_total",
               "Signed documents and host reports dropped for a wrong signature or lack of room.",
               status.rejected);
+  out.family("weft_forward_dropped_total", "counter", "Packets dropped by the forwarding filter.");
+  for (const auto& [reason, packets] : status.filter_drops)
+    out.value(packets, {{"reason", reason}});
   if (status.decisions.empty()) return;
   out.family("weft_routes", "gauge", "Subnet routes and exit routes, by their state on this host.");
   for (const RouteState state : kRouteStates)

@@ -68,8 +68,10 @@ struct RoutesStatus {  // of subnet routes and exit hosts
     std::string other_exit{};  // empty: this host is that exit host
   };
   std::vector<ReplacedClient> replaced_clients{};
-  bool unguarded = false;                // see RoutePlan
-  std::vector<std::string> bypassing{};  // containers that do not use the exit host
+  bool unguarded = false;                               // see RoutePlan
+  std::vector<std::string> bypassing{};                 // containers that do not use the exit host
+  std::map<std::string, std::uint64_t> filter_drops{};  // of the forwarding filter, by reason
+  std::map<IpNet, std::string> blocked_docker_subnets{};  // with recent drops, and their bridges
 };
 
 struct AccessRulesStatus {

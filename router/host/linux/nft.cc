@@ -44,6 +44,18 @@ ByteView content_of(const nlmsghdr* answer) {
   return view_of(answer).subspan(sizeof(nlmsghdr) + sizeof(nfgenmsg));
 }
 
+Bytes rule_without_counts(nlmsghdr* answer) {
+  const ByteView content = content_of(answer);
+  Bytes out = to_bytes(content);
+  const Attributes<NFTA_RULE_MAX> rule(answer, sizeof(nfgenmsg));
+  each_nested(rule.find(NFTA_RULE_EXPRESSIONS), [&](nlattr* nested) {
+    if (Attributes<NFTA_EXPR_MAX>(nested).text(NFTA_EXPR_NAME) != "counter") return;
+    const ByteView counter = attribute_bytes(nested);
+    std::fill_n(out.begin() + (counter.data() - content.data()), counter.size(), std::byte{0});
+  });
+  return out;
+}
+
 Result<> list_chain(Netlink& listing, int family, std::string_view table, std::string_view chain,
                     const Netlink::Visit& visit) {
   Request request(nftables_message(NFT_MSG_GETCHAIN), NLM_F_REQUEST);
@@ -153,7 +165,7 @@ Result<Bytes> Nft::snapshot(NftFamily family, std::string_view table) {
   std::set<std::string> chains;
   const auto rules = collect<Bytes>(state_->listing, request, kNoRules, [&](nlmsghdr* answer) {
     chains.insert(Attributes<NFTA_RULE_MAX>(answer, sizeof(nfgenmsg)).text(NFTA_RULE_CHAIN));
-    return std::optional(to_bytes(content_of(answer)));
+    return std::optional(rule_without_counts(answer));
   });
   if (!rules) return rules.error();
   Bytes out;

@@ -46,6 +46,7 @@ struct NftRule {
   std::string in = {};                       // only packets from this interface; empty: from all
   std::string out = {};                      // only packets to this interface; empty: to all
   std::string iptables_comment = {};         // of `-m comment`
+  std::uint64_t packets = 0;                 // of its counters
 
   bool for_all() const { return in.empty() && out.empty(); }
   friend bool operator==(const NftRule&, const NftRule&) = default;
@@ -73,7 +74,7 @@ class Nft {
   Result<std::vector<NftRule>> rules(NftFamily family, std::string_view table,
                                      std::string_view chain);
   // All that a table holds, in a form that is only good for comparing it with what it held before.
-  // A counter that has moved is a difference. not_found: there is no such table.
+  // Counters' values are left out. not_found: there is no such table.
   Result<Bytes> snapshot(NftFamily family, std::string_view table);
   // Sets and maps.
   NftElements& elements();

@@ -128,6 +128,7 @@ std::optional<NftRule> parse_nft_rule(ByteView message) {
   each_nested(rule.find(NFTA_RULE_EXPRESSIONS), [&](nlattr* nested) {
     const Attributes<NFTA_EXPR_MAX> expression(nested);
     const std::string name = expression.text(NFTA_EXPR_NAME);
+    out.packets += counted_packets(nested);
     if (name == "match") read_iptables_comment(expression, out);
     if (settled || is_passive(name)) return;
     if (std::string* interface = std::exchange(compared, nullptr)) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "router/daemon/routes/plan/route_plan.h"
+#include "router/host/linux/addr.h"
 #include "router/host/linux/link.h"
 
 namespace weft::daemon {
@@ -14,6 +15,13 @@ namespace weft::daemon {
 // machines.
 std::vector<std::string> find_local_bridges(const std::vector<linux_net::Link>& links,
                                             const std::string& own);
+
+HostBridges classify_interfaces(const std::vector<linux_net::Link>& links,
+                                const std::vector<linux_net::IfAddr>& addresses,
+                                const std::string& own);
+
+// Whether Docker would choose this name for a bridge. nerdctl's names have the same form.
+bool is_named_like_dockers(std::string_view bridge);
 
 // For the family of `nat`.
 linux_net::ForwardRules plan_forwarding(const linux_net::HostRules& nat,

@@ -19,8 +19,11 @@ enum class ReversePathFilter : std::uint8_t { off, strict, loose };  // the kern
 
 // Unlike RouteSurroundings, this is also kept current on a host without routes.
 struct HostBridges {
-  std::vector<IpNet> own_addresses;  // of our bridge, whoever has added them
-  std::vector<std::string> local;    // see find_local_bridges()
+  std::vector<IpNet> own_addresses;     // of our bridge, whoever has added them
+  std::vector<std::string> local;       // see find_local_bridges()
+  std::vector<std::string> uplinked{};  // the other bridges, and interfaces that are named like one
+  // By interface, without dummy devices, on which IPVS keeps the ClusterIPs.
+  std::multimap<std::string, IpNet> addresses{};
   friend bool operator==(const HostBridges&, const HostBridges&) = default;
 };
 

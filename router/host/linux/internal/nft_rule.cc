@@ -152,8 +152,11 @@ void RuleReader::snat() {
 
 void RuleReader::reject() {
   constexpr std::uint8_t kHostUnreachable = 1, kNoRoute = 0;
+  constexpr std::uint8_t kPortUnreachable = 3, kPortUnreachable6 = 4;
   const bool ipv4 = command_.family == NFPROTO_IPV4;
   if (!ipv4 && command_.family != NFPROTO_IPV6) return line_.refuse("reject needs ip or ip6");
+  if (line_.accept(ipv4 ? "icmp port-unreachable" : "icmpv6 port-unreachable"))
+    return out_.reject(ipv4 ? kPortUnreachable : kPortUnreachable6);
   line_.expect(ipv4 ? "icmp host-unreachable" : "icmpv6 no-route");
   out_.reject(ipv4 ? kHostUnreachable : kNoRoute);
 }
@@ -317,6 +320,12 @@ void RuleReader::compare(const NftField& field, bool differs, bool exactly) {
     return out_.compare(NFT_CMP_NEQ, Bytes(type.size));
   }
   const string_view text = line_.word();
+  if (field.type == "ifname" && text.ends_with('*') && !text.ends_with("\\*")) {
+    const string_view prefix = text.substr(0, text.size() - 1);
+    if (!parse_nft_value(type, prefix)) return line_.refuse("no ifname", text);
+    load_all({&field});
+    return out_.compare(how, as_bytes(prefix));
+  }
   const auto range = parse_nft_range(type, text);
   if (!range) return line_.refuse("no " + std::string(type.name), text);
   if (!range->single()) return compare_range(field, *range, differs);

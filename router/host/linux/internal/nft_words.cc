@@ -25,7 +25,7 @@ using U32 = std::uint32_t;
 constexpr std::size_t kLinkNameSize = 16;  // IFNAMSIZ
 constexpr bool kLittleEndian = std::endian::native == std::endian::little;
 
-// A trailing `*` would be a wildcard, which we do not have.
+// A trailing `*` would be a wildcard, which only a comparison can have.
 std::optional<Bytes> link_name(string_view text) {
   if (text.empty() || text.size() >= kLinkNameSize || text.find('*') != string_view::npos) {
     return std::nullopt;

@@ -60,6 +60,7 @@ const std::vector<Row> kRows{
     {"accept-routes", "no"},
     {"self-test", "no"},
     {"forward-from", "192.168.2.0/24,fd00:2::/64"},
+    {"service-range", "10.96.0.0/16,fd96::/112"},
     {"no-masquerade", "192.168.2.0/24,fd00:2::/64"},
     {"routes", "192.168.2.0/24 via h1"},
     {"expect-npc", "true"},

@@ -19,7 +19,9 @@ struct Router {
   }
   linux_net::ForwardRules rules() const {
     auto out = plan_routes(decisions, settings, around).filters.at(Family::ipv4);
-    const auto text = linux_net::render_inbound_filter(out) + linux_net::render_invalid_filter(out);
+    const auto text = linux_net::render_inbound_filter(out) +
+                      linux_net::render_inbound_additions(out) +
+                      linux_net::render_invalid_filter(out);
     CHECK(linux_net::compile_nft(text, 1).has_value());
     return out;
   }
@@ -73,6 +75,38 @@ TEST_CASE("forward plan: any lifts the inbound filter, but not that of late pack
   host.settings.forward_from = {IpNet::all(Family::ipv4)};
   CHECK(linux_net::render_inbound_filter(host.rules()).empty());
   CHECK(host.rules().masqueraded_from == std::vector{net_of("10.32.0.0/12")});
+}
+
+TEST_CASE("forward plan: only forward-from admits Docker's networks, and only by a subnet") {
+  using Names = std::vector<std::string>;
+  Router host;
+  host.settings.bridges = {.local = {"docker0", "virbr0"}, .uplinked = {"br0"}};
+  host.settings.docker_bridges = {"br0", "docker0", "weave"};
+  CHECK(host.rules().docker_bridges.empty());
+  host.settings.docker_block = Cidr::parse("10.32.1.0/24");
+  host.settings.no_masquerade = {net_of("172.16.0.0/12")};
+  CHECK(host.rules().docker_bridges == Names{"docker0"});
+  CHECK(host.rules().admitted_devices == Names{"virbr0"});
+  CHECK(host.rules().listed.empty());
+  host.settings.forward_from = {IpNet::all(Family::ipv4), net_of("172.17.0.0/16")};
+  CHECK(host.rules().listed == std::vector{net_of("172.17.0.0/16")});
+  CHECK(is_named_like_dockers("br-0123456789ab"));
+  CHECK_FALSE(is_named_like_dockers("br-lan"));
+}
+
+TEST_CASE("forward plan: ClusterIPs include those of IPVS, but not the host's own network") {
+  Router host;
+  host.settings.service_ranges = {net_of("10.96.0.0/12"), net_of("fd96::/112")};
+  const auto is_closed = [&](const std::string& own, const std::string& address) {
+    host.settings.bridges = classify_interfaces(
+        {{.index = {1}, .name = "eth0"}, {.index = {2}, .name = "kube-ipvs0", .kind = "dummy"}},
+        {{{1}, net_of(own)}, {{2}, net_of("10.96.0.1/32")}}, "weave");
+    return routes::any_contains(host.rules().cluster_ips, net_of(address + "/32").addr());
+  };
+  CHECK(is_closed("10.99.0.1/24", "10.96.0.1"));
+  CHECK_FALSE(is_closed("10.99.0.1/24", "10.99.0.7"));
+  CHECK(is_closed("10.99.0.1/8", "10.96.0.1"));
+  CHECK_FALSE(is_closed("10.99.0.1/8", "10.99.0.1"));
 }
 
 TEST_CASE("forward plan: a bridge needs no connection tracking until it has an address") {

@@ -138,7 +138,7 @@ TEST_CASE("options: mistakes: senseless values are refused and say why") {
     CHECK(contains(refused({"--ipalloc-range", end}), "reaches the end"));
   }
   CHECK(contains(refused({"--ipalloc-range=10.32.0.0/12", "--ipalloc-init=seeed"}), "seeed"));
-  CHECK(contains(refused({"--forward-from=none,10.0.0.0/8"}), "or only 'any' or 'none'"));
+  CHECK(contains(refused({"--forward-from=none,10.0.0.0/8"}), "or only 'none'"));
   CHECK(contains(refused({"--trusted-subnets=10.0.0.0/8,x"}), "'x' is not a CIDR"));
   CHECK(contains(refused({"--resume", "10.0.0.1"}), "--resume"));
   CHECK(contains(refused({"--log-level=loud"}), "loud"));
