@@ -141,6 +141,15 @@ class Tools(unittest.TestCase):
                              {port["containerPort"] for container in pod()["containers"]
                               for port in container["ports"]})
 
+    def test_only_a_filter_without_a_service_range_may_list_service_cidrs(self):
+        for sources, ranges, wanted in (([], [], False), (["any"], [], False), (["none"], [], True),
+                                        (["none"], ["10.96.0.0/12"], False)):
+            values = {**tree(), "forwardFrom": sources, "serviceRanges": ranges}
+            role = render(read(f"{HERE}/chart/templates/clusterrole.yaml"), dot(values))
+            self.assertEqual("servicecidrs" in role, wanted)
+        for weave in containers("serviceRanges", ["10.96.0.0/12"])[::2]:
+            self.assertIn({"name": "WEFT_SERVICE_RANGE", "value": "10.96.0.0/12"}, weave["env"])
+
     def test_both_pods_get_the_forward_filter(self):
         for weave in containers("forwardFrom", ["192.0.2.0/24", "fd00::/8"])[::2]:
             self.assertIn({"name": "WEFT_FORWARD_FROM", "value": "192.0.2.0/24,fd00::/8"},

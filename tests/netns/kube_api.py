@@ -22,6 +22,7 @@ KINDS = {
     "nodes": ("v1", "Node"), "configmaps": ("v1", "ConfigMap"), "secrets": ("v1", "Secret"),
     "events": ("v1", "Event"), "leases": ("coordination.k8s.io/v1", "Lease"),
     "networkpolicies": ("networking.k8s.io/v1", "NetworkPolicy"),
+    "servicecidrs": ("networking.k8s.io/v1", "ServiceCIDR"),
     "pods": ("v1", "Pod"), "namespaces": ("v1", "Namespace"),
     "clusternetworkpolicies": ("policy.networking.k8s.io/v1beta1", "ClusterNetworkPolicy"),
 }

@@ -99,8 +99,9 @@ NodeNetwork::Handlers Agent::network_handlers() {
 Supervisor::Handlers Agent::supervisor_handlers() {
   return {.on_started = [this] { network_.on_daemon_started(); },
           .on_ended =
-              [this] {
+              [this](bool asked) {
                 network_.on_daemon_ended();
+                if (asked) return;
                 status_.event({true, "WeaverRestarted",
                                "weaver exited and is being restarted; see its log for the reason"});
               },
@@ -252,6 +253,8 @@ void Agent::start_machines(PeerName own) {
                              .listed_by_weave = state_.listed_by_weave},
                 rng_, machines_.ids());
   machines_.add(*seed_);
+  if (launch.needs_service_range)
+    services_.emplace(loop_, machines_, state_.service_ranges, [this] { on_service_ranges(); });
   password_.start();
   machines_.run([this](TimePoint now, Effects& out) {
     mesh_.start(now, out);
@@ -287,7 +290,29 @@ void Agent::on_takeover_news(const TakeoverDecision& decision, bool turned) {
   status_.event({true, go ? "NetworkPolicyNotEnforced" : "TakeoverRefused", decision.lasting});
 }
 
+void Agent::on_service_ranges() {
+  if (services_ && services_->ranges() != state_.service_ranges) {
+    AgentState state = state_;
+    state.service_ranges = services_->ranges();
+    store(state);
+    if (!arguments_.empty()) {
+      log_(line(LogLevel::info, "main",
+                "restarting weaver, because the Service range is now " + state.service_ranges));
+      supervisor_.restart_with(current_arguments());
+    }
+  }
+  launch_if_settled();
+}
+
+std::vector<std::string> Agent::current_arguments() const {
+  std::vector<std::string> out = arguments_;
+  if (services_ && !services_->ranges().empty())
+    out.insert(out.begin(), "--service-range=" + services_->ranges());
+  return out;
+}
+
 void Agent::launch_if_settled() {
+  if (services_ && !services_->is_settled()) return;
   if (launched_ || stopping_ || !seeding_ || !policies_.may_take_over() || !password_.known())
     return;
   launched_ = true;
@@ -306,7 +331,9 @@ bool Agent::discard_state() {
     return false;
   }
   state_file_.set_aside();
-  state_ = AgentState{.served = state_.served, .from_weave = state_.from_weave};
+  state_ = AgentState{.served = state_.served,
+                      .from_weave = state_.from_weave,
+                      .service_ranges = state_.service_ranges};
   return true;
 }
 
@@ -328,10 +355,11 @@ void Agent::launch() {
   const bool stored = state_.served && !seeding_->discard_state;
   const auto peers =
       mesh_.peers().value_or(stored ? std::vector<std::string>() : options_.launch.named_peers);
-  auto arguments = weaver_arguments(options_.launch, seeding_->ipalloc_init, peers);
+  arguments_ = weaver_arguments(options_.launch, seeding_->ipalloc_init, peers);
   // A weave-net pod fails instead, which stops the rollout.
-  if (role() == Role::standby) drop_unusable_listeners(loop_, arguments, log_);
-  supervisor_.start({.path = options_.weaver, .arguments = arguments, .environment = environment_});
+  if (role() == Role::standby) drop_unusable_listeners(loop_, arguments_, log_);
+  supervisor_.start(
+      {.path = options_.weaver, .arguments = current_arguments(), .environment = environment_});
   mesh_probe_.start(stored);
   (*seed_)->on_launched(loop_.now());
   mesh_.start_reclaim(*own, loop_.wall_offset());

@@ -24,6 +24,7 @@
 #include "plugin/kube/agent/policy_probe.h"
 #include "plugin/kube/agent/policy_watch.h"
 #include "plugin/kube/agent/problems.h"
+#include "plugin/kube/agent/service_range_poll.h"
 #include "plugin/kube/agent/state_file.h"
 #include "plugin/kube/agent/supervisor.h"
 #include "plugin/kube/core/seed.h"
@@ -79,6 +80,8 @@ class Agent {
   void start_machines(PeerName own);
   void on_takeover_news(const TakeoverDecision& decision, bool turned);
   void on_seed_decided(const SeedDecided& decided);
+  void on_service_ranges();
+  std::vector<std::string> current_arguments() const;
   void launch_if_settled();
   void launch();
   bool discard_state();
@@ -116,6 +119,8 @@ class Agent {
   PolicyWatch policies_;
   PasswordSource password_;
   std::optional<MachineOf<Seed>> seed_;
+  std::optional<ServiceRangePoll> services_;  // if weaver needs their range
+  std::vector<std::string> arguments_;        // weaver's, without that range; empty: not started
   Troubles troubles_;
   std::optional<SeedDecided> seeding_;
   std::string identity_;          // of weaver; empty: not known, or it has none

@@ -111,6 +111,7 @@ std::string Agent::waiting_for() const {
     return "waiting for the API server to determine which peers seed the address ring" +
            (why.empty() ? "" : ": " + why);
   }
+  if (services_ && !services_->is_settled()) return "waiting for the cluster's Service range";
   const std::string why = password_.last_error();
   return "waiting for the password from Secret " + options_.password_secret +
          (why.empty() ? "" : ": " + why);
@@ -173,6 +174,12 @@ std::vector<Problem> Agent::problems() const {
 
 Conditions Agent::advice() const {
   Conditions out;
+  if (launched_ && services_ && services_->ranges().empty()) {
+    out.push_back(Condition::advice(
+        "kube-service-range-unknown"_code,
+        "ClusterIPs stay reachable from this node's networks despite forwardFrom, because " +
+            services_->failure() + "; set the chart value serviceRanges (WEFT_SERVICE_RANGE)"));
+  }
   if (!launched_ || !policy_probe_) return out;
   for (const std::string& text : policy_probe_->advice())
     out.push_back(Condition::advice("kube-policy-audit"_code, "NetworkPolicy: " + text));

@@ -53,7 +53,8 @@ AgentState StateFile::load() const {
                    .ring = flag_of(*json, "ring"),
                    .listed_in = text_of(*json, "listedIn"),
                    .from_weave = flag_of(*json, "fromWeave"),
-                   .listed_by_weave = listed};
+                   .listed_by_weave = listed,
+                   .service_ranges = text_of(*json, "serviceRanges")};
   for (const Json& node : array_of(*json, "remoteNodes")) {
     if (node.is_string()) state.remote_nodes.insert(node.get<std::string>());
   }
@@ -71,11 +72,9 @@ Result<> StateFile::store(const AgentState& state) const {
     size += print(node).size() + 1;
     if (size < kSizeMax / 2) remote.push_back(node);
   }
-  const Json json = {{"served", state.served},
-                     {"ring", state.ring},
-                     {"listedIn", state.listed_in},
-                     {"fromWeave", state.from_weave},
-                     {"remoteNodes", remote}};
+  const Json json = {{"served", state.served},      {"ring", state.ring},
+                     {"listedIn", state.listed_in}, {"fromWeave", state.from_weave},
+                     {"remoteNodes", remote},       {"serviceRanges", state.service_ranges}};
   return os::replace_file(path_, print(json) + "\n", {.mode = kMode});
 }
 

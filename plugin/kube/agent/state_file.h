@@ -18,6 +18,7 @@ struct AgentState {
   // At the first start, from Weave's own database: the list of peers included this node.
   bool listed_by_weave = false;
   std::set<std::string> remote_nodes{};  // whose InternalIP cannot be reached from here
+  std::string service_ranges{};          // see ServiceRangePoll
   friend bool operator==(const AgentState&, const AgentState&) = default;
 };
 

@@ -2,6 +2,7 @@
 #include "plugin/kube/agent/supervisor.h"
 
 #include <csignal>
+#include <utility>
 
 #include <sys/wait.h>
 
@@ -41,6 +42,13 @@ void Supervisor::spawn() {
   handlers_.on_started();
 }
 
+void Supervisor::restart_with(std::vector<std::string> arguments) {
+  program_.arguments = std::move(arguments);
+  if (!pid_ || stopping_ || std::exchange(restarting_, true)) return;
+  signal(SIGTERM);
+  grace_.arm(loop_.now() + kStopGrace);
+}
+
 void Supervisor::stop() {
   stopping_ = true;
   restart_.arm(std::nullopt);
@@ -77,6 +85,10 @@ void Supervisor::on_child_signal() {
 void Supervisor::on_end(int exit_code) {
   grace_.arm(std::nullopt);
   if (stopping_) return handlers_.on_over(0);
+  if (std::exchange(restarting_, false)) {
+    restart_.arm(loop_.now());
+    return handlers_.on_ended(true);
+  }
   const Duration lived = loop_.now() - started_at_;
   const std::string what =
       "weaver exited with status " + std::to_string(exit_code) + " after " + seconds_text(lived);
@@ -91,7 +103,7 @@ void Supervisor::on_end(int exit_code) {
   log(LogLevel::error, what + "; restarting it in " + seconds_text(wait));
   ++restarts_;
   restart_.arm(loop_.now() + wait);
-  handlers_.on_ended();
+  handlers_.on_ended(false);
 }
 
 void Supervisor::log(LogLevel level, const std::string& text) const {

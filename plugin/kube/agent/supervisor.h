@@ -28,7 +28,7 @@ class Supervisor {
   };
   struct Handlers {
     std::function<void()> on_started;
-    std::function<void()> on_ended;              // it will be started again
+    std::function<void(bool asked)> on_ended;    // it will be started again
     std::function<void(int exit_code)> on_over;  // it will not
     std::function<bool()> another_would_serve;   // another weaver, if ours were given up
     std::function<void(const LogLine&)> log;
@@ -36,6 +36,8 @@ class Supervisor {
   Supervisor(io::EventLoop& loop, Handlers handlers);
 
   void start(Program program);
+  // Ends weaver in order, and starts it again at once with these arguments.
+  void restart_with(std::vector<std::string> arguments);
   // Sends SIGTERM, and SIGKILL if that does not help; then on_over(0). At once if nothing runs.
   void stop();
   // Stops restarting: weaver will end by itself, as with the whole host. At once if nothing runs.
@@ -62,6 +64,7 @@ class Supervisor {
   std::optional<pid_t> pid_;
   TimePoint started_at_;
   std::uint64_t restarts_ = 0;
+  bool restarting_ = false;
   bool stopping_ = false;
 };
 

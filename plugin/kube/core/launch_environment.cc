@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "plugin/kube/core/argument_list.h"
 #include "plugin/kube/core/json_text.h"
+#include "plugin/kube/core/service_range.h"
 #include "plugin/kube/core/takeover.h"
 
 namespace weft::kube {
@@ -46,42 +47,17 @@ constexpr std::array kReplaced{
 constexpr std::string_view kOfWeavePolicy = "WEFT_NPC_DIR";
 
 // Variables that are read, here or by the agent itself.
-constexpr std::array<std::string_view, 36> kRead{"CONN_LIMIT",
-                                                 "EXPECT_NPC",
-                                                 "HAIRPIN_MODE",
-                                                 "IPALLOC_FAMILIES",
-                                                 "IPALLOC_INIT",
-                                                 "IPALLOC_RANGE",
-                                                 "IPALLOC_RANGE6",
-                                                 "KUBE_PEERS",
-                                                 "NO_MASQ_LOCAL",
-                                                 "WEAVE_MTU",
-                                                 "WEAVE_PASSWORD",
-                                                 "WEAVE_PASSWORD_OLD",
-                                                 "WEAVE_EXPOSE_IP",
-                                                 "WEAVE_NO_FASTDP",
-                                                 "WEAVE_METRICS_ADDR",
-                                                 "WEAVE_STATUS_ADDR",
-                                                 "WEAVE_HTTP_ADDR",
-                                                 "DB_PREFIX",
-                                                 "HOST_ROOT",
-                                                 "HOSTNAME",
-                                                 "EXTRA_ARGS",
-                                                 "INIT_CONTAINER",
-                                                 "WEAVE_DEBUG",
-                                                 "WEAVE_PORT",
-                                                 "WEAVE_CNI_PLUGIN_DIR",
-                                                 kAllowUnenforced,
-                                                 "WEFT_API_ACCESS",
-                                                 "WEFT_CNI_ANTI_SPOOFING",
-                                                 "WEFT_CNI_CHAIN",
-                                                 "WEFT_ROUTES",
-                                                 "WEFT_DOOR",
-                                                 "WEFT_FORWARD_FROM",
-                                                 "WEFT_KERNEL_PATH",
-                                                 "WEFT_PASSWORD_FILE",
-                                                 "WEFT_PASSWORD_SECRET",
-                                                 "WEFT_KUBE_STATUS_ADDR"};
+constexpr std::array<std::string_view, 37> kRead{
+    "CONN_LIMIT",           "EXPECT_NPC",       "HAIRPIN_MODE",       "IPALLOC_FAMILIES",
+    "IPALLOC_INIT",         "IPALLOC_RANGE",    "IPALLOC_RANGE6",     "KUBE_PEERS",
+    "NO_MASQ_LOCAL",        "WEAVE_MTU",        "WEAVE_PASSWORD",     "WEAVE_PASSWORD_OLD",
+    "WEAVE_EXPOSE_IP",      "WEAVE_NO_FASTDP",  "WEAVE_METRICS_ADDR", "WEAVE_STATUS_ADDR",
+    "WEAVE_HTTP_ADDR",      "DB_PREFIX",        "HOST_ROOT",          "HOSTNAME",
+    "EXTRA_ARGS",           "INIT_CONTAINER",   "WEAVE_DEBUG",        "WEAVE_PORT",
+    "WEAVE_CNI_PLUGIN_DIR", kAllowUnenforced,   "WEFT_API_ACCESS",    "WEFT_CNI_ANTI_SPOOFING",
+    "WEFT_CNI_CHAIN",       "WEFT_ROUTES",      "WEFT_DOOR",          "WEFT_FORWARD_FROM",
+    "WEFT_SERVICE_RANGE",   "WEFT_KERNEL_PATH", "WEFT_PASSWORD_FILE", "WEFT_PASSWORD_SECRET",
+    "WEFT_KUBE_STATUS_ADDR"};
 
 // Kubernetes puts the addresses of services into the environment of every container.
 bool of_a_service(std::string_view name) {
@@ -180,6 +156,8 @@ class LaunchReader {
     if (!text("WEFT_ROUTES").empty()) line_.set("--routes", text("WEFT_ROUTES"));
     // Routers and load balancers are meant to reach pods.
     if (!line_.has("--forward-from")) line_.set("--forward-from", text("WEFT_FORWARD_FROM", "any"));
+    const std::string services = text("WEFT_SERVICE_RANGE");
+    if (!services.empty() && !line_.has("--service-range")) line_.set("--service-range", services);
     const std::string hairpin = text("HAIRPIN_MODE", "true");
     out_.hairpin = hairpin == "true";
     if (hairpin != "true" && hairpin != "false") {
@@ -291,6 +269,8 @@ class LaunchReader {
     } else {
       out_.mapping = *mapping;
     }
+    out_.needs_service_range = !line_.has("--service-range") &&
+                               limits_forwarding(line_.value("--forward-from"), out_.mapping);
     out_.http_addr = line_.value("--http-addr");
     if (line_.has("--weave-bridge")) out_.bridge = line_.value("--weave-bridge");
     out_.db_prefix = line_.value("--db-prefix");

@@ -34,11 +34,12 @@ struct LaunchSettings {
   std::string expose_ip;                 // WEAVE_EXPOSE_IP; empty: any free address
   bool hairpin = true;                   // HAIRPIN_MODE, for the CNI configuration
   AntiSpoofing anti_spoofing = AntiSpoofing::on;
-  std::string cni_chain;          // WEFT_CNI_CHAIN: plugins after ours, a JSON list; empty: none
-  bool init_container = false;    // INIT_CONTAINER: plugins were installed already
-  bool has_password = false;      // WEAVE_PASSWORD
-  bool expect_npc = false;        // EXPECT_NPC: weave-npc enforces NetworkPolicy beside us
-  bool allow_unenforced = false;  // WEFT_ALLOW_UNENFORCED_POLICIES
+  std::string cni_chain;             // WEFT_CNI_CHAIN: plugins after ours, a JSON list; empty: none
+  bool init_container = false;       // INIT_CONTAINER: plugins were installed already
+  bool has_password = false;         // WEAVE_PASSWORD
+  bool expect_npc = false;           // EXPECT_NPC: weave-npc enforces NetworkPolicy beside us
+  bool allow_unenforced = false;     // WEFT_ALLOW_UNENFORCED_POLICIES
+  bool needs_service_range = false;  // forwarding is limited, and no option gives the range
   std::vector<std::string> warnings;
 };
 

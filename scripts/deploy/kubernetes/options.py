@@ -27,6 +27,7 @@ PORT = {"type": "integer", "minimum": 1, "maximum": 65535}
 ROUTE = {"type": "string",
          "pattern": r"^[0-9a-fA-F:.]+/[1-9][0-9]{0,2} via [0-9a-zA-Z:._,-]+( no-masquerade)?$"}
 SOURCE = {"type": "string", "pattern": r"^(any|none|[0-9a-fA-F:.]+/[0-9]{1,3})$"}
+SUBNET = {"type": "string", "pattern": r"^[0-9a-fA-F:.]+/[1-9][0-9]{0,2}$"}
 DIRECTORY = {"type": "string", "pattern": "^/"}
 
 
@@ -104,8 +105,12 @@ OPTIONS = [
            "Subnet routes through nodes (WEFT_ROUTES), each like `192.168.2.0/24 via node1,node2`. "
            "Append `no-masquerade` if the network has a route back."),
     Option("forwardFrom", [], {"type": "array", "items": SOURCE},
-           "Subnets that may reach pods' addresses through a node, or `[none]` "
+           "Subnets that may reach pods' addresses and ClusterIPs through a node, or `[none]` "
            "(WEFT_FORWARD_FROM). An empty list admits any."),
+    Option("serviceRanges", [], {"type": "array", "items": SUBNET},
+           "The cluster's Service CIDRs, which `forwardFrom` needs to close ClusterIPs "
+           "(WEFT_SERVICE_RANGE). By default, they are read from the ServiceCIDR objects of "
+           "Kubernetes 1.33 or newer."),
     Option("env", {}, {"type": "object", "additionalProperties": TEXT},
            "Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`. "
            "They override those that the chart sets."),

@@ -75,9 +75,12 @@ peers: []
 # Subnet routes through nodes (WEFT_ROUTES), each like `192.168.2.0/24 via node1,node2`. Append
 # `no-masquerade` if the network has a route back.
 routes: []
-# Subnets that may reach pods' addresses through a node, or `[none]` (WEFT_FORWARD_FROM). An empty
-# list admits any.
+# Subnets that may reach pods' addresses and ClusterIPs through a node, or `[none]`
+# (WEFT_FORWARD_FROM). An empty list admits any.
 forwardFrom: []
+# The cluster's Service CIDRs, which `forwardFrom` needs to close ClusterIPs (WEFT_SERVICE_RANGE).
+# By default, they are read from the ServiceCIDR objects of Kubernetes 1.33 or newer.
+serviceRanges: []
 # Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`. They override
 # those that the chart sets.
 env: {}

@@ -22,6 +22,14 @@ rules:
     resources: [clusternetworkpolicies]
     verbs: [list, watch]
 {{- end }}
+{{- if not .Values.serviceRanges | and .Values.forwardFrom }}
+{{- if join "," .Values.forwardFrom | ne "any" }}
+  # Finds the range of the ClusterIPs, which forwardFrom closes.
+  - apiGroups: [networking.k8s.io]
+    resources: [servicecidrs]
+    verbs: [list]
+{{- end }}
+{{- end }}
   # Sets the NetworkUnavailable condition and Weft's Node annotations.
   - apiGroups: [""]
     resources: [nodes/status]

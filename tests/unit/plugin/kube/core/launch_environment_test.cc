@@ -114,6 +114,10 @@ TEST_CASE("launch: variables: each that becomes a setting of the agent's") {
   CHECK(good({{"WEFT_ALLOW_UNENFORCED_POLICIES", "1"}}).allow_unenforced);
   CHECK(!has_flag(good({{"NO_MASQ_LOCAL", "0"}}), "--no-masq-local"));
   CHECK(has(good({{"NO_MASQ_LOCAL", "1"}}), "--no-masq-local"));
+  for (const char* open : {"", "any", "172.17.0.0/16, Any", "0.0.0.0/0"})
+    CHECK_FALSE(good({{"WEFT_FORWARD_FROM", open}}).needs_service_range);
+  CHECK(good({{"EXTRA_ARGS", "--forward-from=::/0"}}).needs_service_range);
+  CHECK(has(good({{"WEFT_SERVICE_RANGE", "10.96.0.0/12"}}), "--service-range=10.96.0.0/12"));
   CHECK(has(good({{"WEFT_FORWARD_FROM", "none"}}), "--forward-from=none"));
   CHECK(!has(good({{"EXTRA_ARGS", "--forward-from=none"}}), "--forward-from=any"));
   CHECK(has(good({{"WEFT_ROUTES", "10.8.0.0/24 via a;"}}), "--routes=10.8.0.0/24 via a;"));
