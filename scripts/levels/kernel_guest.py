@@ -40,6 +40,8 @@ RULES = (
     Program("policy_ipv6", ("test_both_families",)),
     Program("routes", ("exit_host", "ipv6")),
     Program("routes_faults", ("no_leaks", "changes")),
+    Program("boundary", ("from_none", "network_created_without_weaver", "counters_and_advice",
+                         "unmasqueraded_network")),
     Program("ping_from", ("firewalls", "safety")),
     Program("self_test", ("kernel_path",)),
     Program("real_fastdp"),
