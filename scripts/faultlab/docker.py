@@ -2,12 +2,15 @@
 """Docker on one host, with containers that it restarts by itself."""
 import time
 
+from netlab import netns
 from netlab.dockerd import Dockerd
 from netlab.netns import LabError
 
 from .machine import CommandFailed, Machine
+from .network import CONTAINER_RANGE
 
 START_SECONDS = 30
+OUTSIDER_ADDRESS = "172.17.0.200"
 # The lab's /etc does not outlive a boot.
 PERSISTENT_ETC = """mkdir -p /var/lib/etc-docker && ln -s /var/lib/etc-docker /etc/docker
 cp /var/lib/resolv.conf /etc/resolv.conf"""
@@ -37,6 +40,16 @@ class DockerHost:
         self._docker.run("sh", "-c", "docker ps -q | xargs -r docker stop")
         self._docker.docker("system", "prune", "-f")
         self._docker.run("weave", "setup", "docker")
+        self._docker.drop_isolation()
+
+    def add_outsider(self, ns: str) -> None:
+        """A namespace on docker0, which stands for a container that is not on the mesh."""
+        netns.delete(ns)
+        netns.add(ns)
+        netns.ip(self._machine.ns,
+                 f"link add vethoutsider up master docker0 type veth peer name eth0 netns {ns}")
+        netns.ip(ns, f"addr add {OUTSIDER_ADDRESS}/16 dev eth0", "link set eth0 up",
+                 f"route add {CONTAINER_RANGE} via 172.17.0.1")
 
     def run(self, slot: str, name: str) -> str:
         """Returns the container's namespace. After a start of Docker, it is there already."""
@@ -59,3 +72,4 @@ class DockerHost:
             if time.monotonic() > end:
                 raise LabError(f"Docker does not start; see {self._docker.log}")
             time.sleep(0.1)
+        self._docker.drop_isolation()

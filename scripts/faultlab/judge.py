@@ -284,6 +284,6 @@ class Judge:
 def _kind_of(endpoint: str) -> str:
     if endpoint.endswith(":client"):
         return "proxy-client"
-    if endpoint.endswith(":stranger"):
+    if endpoint.endswith((":stranger", ":docker0")):
         return "stranger"
     return {"c": "container", "h": "host", "l": "lan", "i": "internet"}[endpoint[0]]

@@ -12,7 +12,7 @@ from netlab import lan, netns
 
 from . import eavesdropping, network, selection, software
 from .containers import Containers
-from .docker import DockerHost
+from .docker import OUTSIDER_ADDRESS, DockerHost
 from .endpoint import Place, Sighting
 from .machine import Machine
 from .network import Network
@@ -124,13 +124,20 @@ class Mesh:
     def power_off(self, world: World, host: Host) -> None:
         software.unplug_vpn(self.network, host)  # or it would carry what was meant for a LAN
         self.network.unplug(world, host)
-        self.disappear(world, host.name, f"{host.name}:client", *self.containers[host.name].running)
+        self.disappear(world, host.name, f"{host.name}:client", f"{host.name}:docker0",
+                       *self.containers[host.name].running)
         software.shut_down(self.network, host)  # first, or its tunnel may go with the namespace
         self.machines[host.name].power_off()
         self.containers[host.name].forget()
 
     def expose(self, host: Host, address: str) -> None:
         self._appear(Place(host.name, self.machines[host.name].ns, (address,), mtu=1280))
+        outsider = f"{host.name}:docker0"
+        if host.name in self.dockers and outsider not in self._up:
+            ns = f"{self.prefix}g4{host.number}"
+            self.dockers[host.name].add_outsider(ns)
+            self._appear(Place(outsider, ns, (), mtu=1280))
+            self._own(OUTSIDER_ADDRESS, outsider)
         if "tproxy" in host.software:
             self._appear(Place(f"{host.name}:client", software.client_namespace(self.network, host),
                                (), serial=next(self._serials)))

@@ -5,8 +5,8 @@ It shares no code with the product, and never asks a daemon. Pure.
 
 Endpoints are containers (c1), hosts by their bridge's address (h1), the machine on a LAN (lan1), a
 machine that uses a host's transparent proxy (h1:client), one that routes the containers' range to a
-host's uplink (h1:stranger), and "internet". A target sees one of these as the source, or a host's
-other address: h1:lan1, h1:wan or h1:vpn."""
+host's uplink (h1:stranger), a container on Docker's default network (h1:docker0), and "internet".
+A target sees one of these as the source, or a host's other address: h1:lan1, h1:wan or h1:vpn."""
 import dataclasses
 import ipaddress
 import itertools
@@ -29,6 +29,7 @@ REVOKED_HOST = "secrets.md says nothing of a revoked host's own traffic"
 KERNEL_PATH = "chaos.md: the kernel path outlasts weaver"
 OWN_ADDRESS = "chaos.md: a host that has taken the server's address cannot reach that server"
 OPEN_HOST = "chaos.md: a stranger must pass a host that forwards only in a plain mesh"
+OLDER_FILTER = "chaos.md: the release may admit Docker's other networks"
 OFFLINE_NAMES = "names.md: an offline host's names stop resolving some time after it has left"
 
 
@@ -122,6 +123,8 @@ class _Walk:
             return self._forged()
         if probe.source.endswith(":stranger"):
             return self._from_stranger(host_of(world, probe.target))
+        if probe.source.endswith(":docker0"):
+            return self._from_other_network()
         if probe.kind == "broadcast" and self._rules.mode == "enforce":
             return Verdict(None, "access-rules.md says nothing of broadcasts",
                            frozenset({probe.source}))
@@ -147,6 +150,12 @@ class _Walk:
         if found.passes and not is_plain:
             return dataclasses.replace(found, passes=None, why=OPEN_HOST)
         return found
+
+    def _from_other_network(self) -> Verdict:
+        """security.md. It holds on a gateway too."""
+        if self._world.hosts[self._entry].released:
+            return Verdict(None, OLDER_FILTER, frozenset({self._probe.source, self._entry}))
+        return Verdict(False, "it is not on the network weave", hosts=frozenset({self._entry}))
 
     def _to_mesh(self, far: str) -> Verdict:
         source, target = self._probe.source, self._probe.target

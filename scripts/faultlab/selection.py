@@ -92,9 +92,11 @@ def _forgeries(world: World) -> Iterator[Probe]:
 
 
 def _of_strangers(world: World) -> Iterator[Probe]:
-    hosts = [name for name in world.members() if world.hosts[name].has_stranger]
-    for host, slot, kind in itertools.product(hosts, world.containers, ("tcp", "udp")):
-        probe = Probe(kind, f"{host}:stranger", slot, PORT)
+    hosts = [world.hosts[name] for name in world.members()]
+    sources = [*(f"{host.name}:stranger" for host in hosts if host.has_stranger),
+               *(f"{host.name}:docker0" for host in hosts if "docker" in host.software)]
+    for source, slot, kind in itertools.product(sources, world.containers, ("tcp", "udp")):
+        probe = Probe(kind, source, slot, PORT)
         passes = model.verdict(world, probe).passes
         # A host may have no address in another subnet, and so no route to it.
         if passes is False or passes and not world.containers[slot].subnet:
