@@ -65,5 +65,5 @@ def other_networks():
         check("the same holds with weaver stopped", got == ["front"], got)
 
 
-require("docker_networks")
+require("docker_boundary")
 main(other_networks)
