@@ -13,6 +13,11 @@ namespace {
 
 using TableChange = linux_net::OwnedTable::Change;
 
+std::string render_filter(const linux_net::ForwardRules& rules) {
+  return linux_net::render_inbound_filter(rules) + linux_net::render_inbound_additions(rules) +
+         linux_net::render_invalid_filter(rules);
+}
+
 void install_routes(linux_net::Netlink& nl, const RoutePlan& plan,
                     std::vector<linux_net::Route>& installed, host_watch::Finding& out) {
   const auto changes = linux_net::keep_mesh_routes(nl, installed, plan.routes);
@@ -126,10 +131,12 @@ host_watch::Finding RouteInstaller::install_nat(const RoutePlan& plan, Family fa
   const auto rules = plan.nat.find(family);
   if (rules == plan.nat.end()) return {};
   const linux_net::ForwardRules& filter = plan.filters.at(family);
+  // NAT and the filter must not depend on the modules nft_reject and nft_counter.
+  linux_net::ForwardRules basic = filter;
+  basic.rejects_dns = basic.counts_drops = false;
+  const std::string nat = linux_net::render_host_rules(rules->second);
   counters_.read(loop_.now(), family);
-  const auto change = nat_.at(family).keep(
-      linux_net::render_host_rules(rules->second) + linux_net::render_inbound_filter(filter) +
-      linux_net::render_inbound_additions(filter) + linux_net::render_invalid_filter(filter));
+  const auto change = nat_.at(family).keep(nat + render_filter(filter), nat + render_filter(basic));
   if (!change) return {.wrong = {change.error().text}};
   if (*change == TableChange::none) return {};
   counters_.on_table_replaced(family);

@@ -22,8 +22,10 @@ std::string into_mesh(const ForwardRules& rules) {
   return "oifname \"" + rules.bridge + "\" ";
 }
 
-std::string counted_as(std::string_view reason, const std::string& verdict = "drop") {
-  return "counter " + verdict + " comment \"" + std::string(reason) + "\"";
+std::string counted_as(const ForwardRules& rules, std::string_view reason,
+                       const std::string& verdict = "drop") {
+  return (rules.counts_drops ? "counter " : "") + verdict + " comment \"" + std::string(reason) +
+         "\"";
 }
 
 class FilterText {
@@ -65,7 +67,7 @@ class FilterText {
 // Accepts the sources that may reach everything, drops forged ones, and returns the others.
 void add_admission(const ForwardRules& rules, FilterText& out) {
   out.chain("forged");
-  out.rule(counted_as(kForgedSource));
+  out.rule(counted_as(rules, kForgedSource));
   out.chain("admit");
   out.rules_from({"lo"}, "accept");
   out.rules_from(rules.admitted_devices, "accept");
@@ -88,7 +90,7 @@ void add_admission(const ForwardRules& rules, FilterText& out) {
 void add_inbound(const ForwardRules& rules, FilterText& out) {
   out.declare("refuse_dns");
   if (!rules.docker_bridges.empty()) out.chain(kDockerDropChain);
-  out.rules_from(rules.docker_bridges, counted_as(kFromDocker));
+  out.rules_from(rules.docker_bridges, counted_as(rules, kFromDocker));
   out.chain("inbound");
   out.rule("jump admit");
   // Only at published ports, so that outside servers numbered within the range can still reply.
@@ -96,7 +98,7 @@ void add_inbound(const ForwardRules& rules, FilterText& out) {
   out.rule("ct status dnat accept");
   if (!rules.docker_bridges.empty()) out.rule(std::string("jump ") + kDockerDropChain);
   out.rule("jump refuse_dns");
-  out.rule(counted_as(kNotAdmitted));
+  out.rule(counted_as(rules, kNotAdmitted));
 }
 
 // A container's address on such a network may be real or forged, so the server must not see it.
@@ -119,7 +121,7 @@ void add_cluster_ips(const ForwardRules& rules, FilterText& out) {
   if (rules.cluster_ips.empty()) return;
   out.chain("cluster_ips");
   out.rule("jump admit");
-  out.rule(counted_as(kClusterIp));
+  out.rule(counted_as(rules, kClusterIp));
   out.chain("to_services", "prerouting priority -140");
   out.rules_for("daddr", rules.cluster_ips, from_outside(rules) + "jump cluster_ips");
 }
@@ -163,7 +165,8 @@ std::string render_inbound_additions(const ForwardRules& rules) {
   if (!rules.rejects_dns) return out.text();
   // Only this error makes every resolver ask its next server at once.
   const std::string icmp = rules.family == Family::ipv4 ? "icmp" : "icmpv6";
-  const std::string reject = counted_as(kNotAdmitted, "reject with " + icmp + " port-unreachable");
+  const std::string reject =
+      counted_as(rules, kNotAdmitted, "reject with " + icmp + " port-unreachable");
   out.chain("refuse_dns");
   for (const IpNet& address : rules.addresses) {
     for (const char* port : {"udp dport 53 ", "tcp dport 53 "})
@@ -179,8 +182,8 @@ std::string render_invalid_filter(const ForwardRules& rules) {
   // Such connections may pass this host in one direction only, which makes their packets invalid.
   out.rules_for("saddr", rules.unmasqueraded_from, "accept");
   out.rules_for("daddr", rules.unmasqueraded_to, "accept");
-  out.rules_for("saddr", rules.masqueraded_from, counted_as(kInvalidState));
-  out.rules_for("daddr", rules.masqueraded_to, counted_as(kInvalidState));
+  out.rules_for("saddr", rules.masqueraded_from, counted_as(rules, kInvalidState));
+  out.rules_for("daddr", rules.masqueraded_to, counted_as(rules, kInvalidState));
   // After IPVS, which translates its replies at priority 100 without connection tracking.
   out.chain("from_mesh", "forward priority 110");
   out.rule("ct state invalid iifname \"" + rules.bridge + "\" oifname != \"" + rules.bridge +

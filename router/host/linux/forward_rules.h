@@ -16,7 +16,7 @@ namespace weft::linux_net {
 // Docker names a network's bridge so, followed by the start of its ID.
 inline constexpr std::string_view kDockerBridgePrefix = "br-";
 
-// Each rule that drops has a counter, and one of these reasons as its comment.
+// Each rule that drops has one of these reasons as its comment.
 inline constexpr std::string_view kNotAdmitted = "not_admitted", kForgedSource = "forged_source",
                                   kFromDocker = "docker_network", kClusterIp = "cluster_ip",
                                   kInvalidState = "invalid_state";
@@ -31,6 +31,7 @@ inline constexpr std::array kFilterDropChains{"inbound",    "forged",      kDock
 struct ForwardRules {
   Family family = Family::ipv4;
   std::string bridge;
+  bool counts_drops = true;
 
   // Into the mesh, which includes the bridge's own addresses.
   std::vector<IpNet> addresses{};  // of the bridge, with their subnets; none: nothing is filtered

@@ -19,7 +19,8 @@ class OwnedTable {
   OwnedTable(NftFamily family, std::string_view name) : family_(family), name_(name) {}
 
   // `text` has the commands that replace the table; empty: there is to be none.
-  Result<Change, Failure> keep(const std::string& text);
+  // If the kernel lacks a module that they need, `fallback` takes their place.
+  Result<Change, Failure> keep(const std::string& text, const std::string& fallback = "");
 
  private:
   NftFamily family_;

@@ -109,6 +109,17 @@ TEST_CASE("forward plan: ClusterIPs include those of IPVS, but not the host's ow
   CHECK_FALSE(is_closed("10.99.0.1/8", "10.99.0.1"));
 }
 
+TEST_CASE("forward plan: the filter can do without the modules for counters and rejections") {
+  auto rules = Router().rules();
+  rules.counts_drops = false;
+  const auto text = linux_net::render_inbound_filter(rules) +
+                    linux_net::render_inbound_additions(rules) +
+                    linux_net::render_invalid_filter(rules);
+  CHECK(linux_net::compile_nft(text, 1).has_value());
+  for (const char* statement : {"counter", "reject"})
+    CHECK(text.find(statement) == std::string::npos);
+}
+
 TEST_CASE("forward plan: a bridge needs no connection tracking until it has an address") {
   Router host;
   host.settings.subnets[Family::ipv4].clear();

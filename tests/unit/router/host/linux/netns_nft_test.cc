@@ -6,6 +6,7 @@
 #include "router/host/linux/masquerade.h"
 #include "router/host/linux/nft_table_shape.h"
 #include "router/host/linux/nft_watch.h"
+#include "router/host/linux/owned_table.h"
 #include "test_netns.h"
 
 namespace netns_nft_test {
@@ -61,6 +62,19 @@ TEST_CASE("nft: snapshot: each change of a table shows, and changes elsewhere do
     CHECK(now != before);
     before = std::move(now);
   }
+}
+
+TEST_CASE("owned table: a fallback stands in for rules that the kernel lacks a module for") {
+  if (!can_make_namespaces()) return;
+  Host host;
+  const std::string basic = "add table bridge t\nadd chain bridge t c\nadd rule bridge t c drop\n";
+  // No kernel has this expression for bridges.
+  const std::string full = basic + "add rule bridge t c masquerade\n";
+  OwnedTable table(NftFamily::bridge, "t");
+  CHECK_FALSE(table.keep(full));
+  CHECK(table.keep(full, basic).value() == OwnedTable::Change::replaced);
+  CHECK(table.keep(full, basic).value() == OwnedTable::Change::none);
+  CHECK(host.nft.rules(NftFamily::bridge, "t", "c").value().size() == 1);
 }
 
 TEST_CASE("nft watch: kernel: tells who else has changed our table, and of nothing else") {
