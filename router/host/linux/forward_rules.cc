@@ -147,9 +147,10 @@ std::string render_inbound_filter(const ForwardRules& rules) {
   out.rule("goto inbound");
   // Linux accepts a packet for any of its addresses on any interface, even without forwarding.
   out.chain("to_mesh_address", "input priority -10");
-  for (const IpNet& address : rules.addresses)
+  for (const IpNet& address : rules.addresses) {
     out.rules_for("daddr", {IpNet::single(address.addr())},
                   from_outside(rules) + "jump mesh_address");
+  }
   return out.text();
 }
 
