@@ -12,7 +12,10 @@ namespace {
 
 // Longer than weaver gives its peers after a start.
 constexpr std::chrono::seconds kStartAwaited{12};
-constexpr std::chrono::milliseconds kCheckPause{250};
+// The pause begins short, because a healthy weaver has its verdict within milliseconds.
+constexpr std::chrono::milliseconds kCheckPauseMin{20}, kCheckPauseMax{250};
+// Not `starting`, for which a check waits even without --wait, as do older versions of weave.
+constexpr std::string_view kSelfTestPending = "self-test-pending";
 
 }  // namespace
 
@@ -47,7 +50,9 @@ void Verdict::add(const CheckOptions& options, const Conditions& conditions,
     if (options.ignores(condition)) continue;
     const bool starts = condition.code == kStartingCode.text;
     starting = starting || starts;
-    if (starts || condition.severity == Severity::problem) {
+    const bool untested = condition.code == kSelfTestPending && options.wait_seconds &&
+                          !options.ignores({.code = "path-broken"});
+    if (starts || untested || condition.severity == Severity::problem) {
       problems.push_back(prefix + condition.text);
     }
   }
@@ -56,7 +61,7 @@ void Verdict::add(const CheckOptions& options, const Conditions& conditions,
 Result<Verdict, Failure> await_health(const CheckOptions& options,
                                       const std::function<Result<Verdict, Failure>()>& look) {
   const auto begin = std::chrono::steady_clock::now();
-  while (true) {
+  for (auto pause = kCheckPauseMin;; pause = std::min(2 * pause, kCheckPauseMax)) {
     auto verdict = look();
     const bool starting = verdict && verdict->starting;
     if (verdict && verdict->problems.empty() && !starting) return verdict;
@@ -65,7 +70,7 @@ Result<Verdict, Failure> await_health(const CheckOptions& options,
                              ? waited.count() < static_cast<double>(*options.wait_seconds)
                              : starting && waited < kStartAwaited;
     if (!goes_on) return verdict;
-    std::this_thread::sleep_for(kCheckPause);
+    std::this_thread::sleep_for(pause);
   }
 }
 

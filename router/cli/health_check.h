@@ -28,7 +28,8 @@ struct Verdict {
   std::vector<std::string> problems;  // sentences
   bool starting = false;              // a weaver has just started, so the result is not known yet
 
-  // Adds the problems that are not ignored, each with `prefix`.
+  // Adds the problems that are not ignored, each with `prefix`. With --wait, a self-test that has
+  // no verdict yet counts as one.
   void add(const CheckOptions& options, const Conditions& conditions, const std::string& prefix);
 };
 

@@ -43,7 +43,8 @@ Result<Verdict, Failure> judge_status(const Api& api, const CheckOptions& option
 // The overview is a moment older than the report, and they must not contradict each other.
 bool is_healthy(const Api& api, const std::string& overview) {
   if (overview.find(" Degraded: ") != std::string::npos) return false;
-  const auto verdict = judge_status(api, {});
+  // As with --wait, a host that is still being tested is not called healthy.
+  const auto verdict = judge_status(api, {.wait_seconds = 0});
   return verdict && verdict->problems.empty();
 }
 

@@ -243,6 +243,7 @@ void Daemon::restart() {
 void Daemon::serve() {
   if (std::exchange(ready_, true)) return;
   serve_at_latest_->arm(std::nullopt);
+  if (self_test_) self_test_->start();
   release_startup_pages();
   service_.ready("serving as " + display_name(identity_.name, options_.nickname));
 }

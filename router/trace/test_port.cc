@@ -94,21 +94,33 @@ std::string routing_obstacle(net::Netlink& nl, const net::Link& bridge, const Ip
          container.text() + " to the bridge; see ip rule and ip route";
 }
 
-std::optional<SelfTestFailure> test_routing(net::Netlink& nl, const net::Link& bridge,
-                                            const std::vector<IpNet>& gateways,
-                                            const net::Link& port) {
+SelfTestResult test_routing(net::Netlink& nl, const net::Link& bridge,
+                            const std::vector<IpNet>& gateways, const net::Link& port) {
   const auto addresses = net::peer_addrs(nl, port);
-  if (!addresses || addresses->empty()) return std::nullopt;
+  if (!addresses || addresses->empty()) return SelfTestPassed{};
   const IpAddr& container = addresses->front().address.addr();
   const bool has_gateway = std::ranges::any_of(
       gateways, [&container](const IpNet& gateway) { return gateway.contains(container); });
   const std::string why =
       has_gateway && container.is_ipv4() ? routing_obstacle(nl, bridge, container) : "";
-  if (why.empty()) return std::nullopt;
+  if (why.empty()) return SelfTestPassed{};
   return SelfTestFailure{"routing", "containers cannot reach other networks: " + why};
 }
 
+SelfTestInconclusive could_not(const std::string& action, const Error& error) {
+  return {"it could not " + action + " (" + to_string(error) + ")"};
+}
+
 }  // namespace
+
+bool has_no_containers(const std::string& bridge) {
+  auto nl = net::Netlink::open();
+  if (!nl) return false;
+  const auto found = net::find_link(*nl, bridge);
+  if (!found) return false;
+  const auto ports = net::bridge_ports(*nl, found->index);
+  return ports && std::ranges::none_of(*ports, &net::Link::peer_is_elsewhere);
+}
 
 Result<> TestPort::plug_in(const std::string& bridge) {
   auto nl = net::Netlink::open();
@@ -120,6 +132,8 @@ Result<> TestPort::plug_in(const std::string& bridge) {
 
 Result<net::Link> TestPort::ensure_port(net::Netlink& nl, const net::Link& bridge) {
   auto port = net::find_link(nl, kTestPort);
+  if (port && port->kind != "tun")
+    return Error{.code = Errc::refused, .what = "another interface has that name"};
   if (!port || !tap_.valid()) {
     auto opened = net::open_plain_tap(kTestPort);
     if (!opened) return opened.error();
@@ -139,20 +153,24 @@ Result<net::Link> TestPort::ensure_port(net::Netlink& nl, const net::Link& bridg
 }
 
 // The bridge would flood a frame for an unknown MAC address to all containers.
-bool TestPort::prepare(net::Netlink& nl, const net::Link& bridge,
-                       const std::vector<net::Link>& ports) {
+Result<> TestPort::prepare(net::Netlink& nl, const net::Link& bridge,
+                           const std::vector<net::Link>& ports) {
   const auto overlay = std::ranges::find_if(ports, [](const net::Link& port) {
     return port.name == net::kTapEnd || port.name == net::kBridgeEnd;
   });
   const auto port = ensure_port(nl, bridge);
-  return port && overlay != ports.end() && net::pin_bridge_mac(nl, port->index, kTestPortMac) &&
-         net::pin_bridge_mac(nl, overlay->index, kTestOverlayMac);
+  if (!port) return port.error();
+  if (overlay == ports.end())
+    return Error{.code = Errc::not_found, .what = "the bridge has no port to the overlay"};
+  if (auto pinned = net::pin_bridge_mac(nl, port->index, kTestPortMac); !pinned) return pinned;
+  return net::pin_bridge_mac(nl, overlay->index, kTestOverlayMac);
 }
 
-bool TestPort::passes(const SelfCheck& check) {
+SelfTestResult TestPort::run_check(const SelfCheck& check) {
   const bool is_dns = check.goal == SelfCheck::Goal::dns;
   const UniqueFd server = is_dns ? listen_beside_server(check.probe) : UniqueFd();
-  if (is_dns && !server.valid()) return true;
+  if (is_dns && !server.valid())
+    return SelfTestInconclusive{"it could not open a raw socket at the DNS server's address"};
   // Late frames of earlier checks would pass for this one's.
   constexpr int kQueueLength = 1000;
   Byte unused{};
@@ -166,42 +184,51 @@ bool TestPort::passes(const SelfCheck& check) {
   if (const auto opening = opening_for(check)) send(*opening);
   const bool arrived = send(check);
   forget_connection(check);
-  return arrived;
+  return arrived ? SelfTestResult(SelfTestPassed{}) : SelfTestFailure{};
 }
 
-std::optional<SelfTestFailure> TestPort::explain(const SelfCheck& check,
-                                                 const std::string& bridge) {
+SelfTestResult TestPort::explain(const SelfCheck& check, const std::string& bridge) {
+  const std::string action = "trace its lost frames";
   auto trace = PacketTrace::open(check.probe, bridge);
-  if (!trace || passes(check)) return std::nullopt;
+  if (!trace) return could_not(action, trace.error());
+  if (auto again = run_check(check); !std::holds_alternative<SelfTestFailure>(again)) return again;
   auto around = (*trace)->surroundings();
-  if (!around) return std::nullopt;
+  if (!around) return could_not(action, around.error());
   return explain_self_check(check, (*trace)->sightings(), std::move(*around));
 }
 
-std::optional<SelfTestFailure> TestPort::run_round(const SelfTestSetup& setup, std::uint64_t seed,
-                                                   bool traces) {
+SelfTestResult TestPort::run_round(const SelfTestSetup& setup, std::uint64_t seed, bool traces) {
   auto nl = net::Netlink::open();
-  if (!nl) return std::nullopt;
+  if (!nl) return could_not("open a netlink socket", nl.error());
   const auto bridge = net::find_link(*nl, setup.bridge);
-  if (!bridge) return std::nullopt;
+  if (!bridge) return could_not("find the bridge", bridge.error());
   const auto ports = net::bridge_ports(*nl, bridge->index);
-  const auto gateways = net::link_addrs(*nl, bridge->index);
-  if (!ports || !gateways) return std::nullopt;
+  if (!ports) return could_not("list the bridge's ports", ports.error());
   const auto container = std::ranges::find_if(*ports, &net::Link::peer_is_elsewhere);
-  if (container == ports->end() || !prepare(*nl, *bridge, *ports)) return std::nullopt;
+  if (container == ports->end()) return SelfTestPassed{};
+  const auto gateways = net::link_addrs(*nl, bridge->index);
+  if (!gateways) return could_not("list the bridge's addresses", gateways.error());
+  if (const auto ready = prepare(*nl, *bridge, *ports); !ready)
+    return could_not("set up its port " + std::string(kTestPort), ready.error());
   Device device{.mac = bridge->mac, .mtu = bridge->mtu};
   for (const IpNet& gateway : *gateways)
     device.addresses.push_back(gateway.addr());
   SeededRng rng(seed);
+  // A check that cannot run must not hide the failure of a later one.
+  SelfTestResult so_far = SelfTestPassed{};
   for (const SelfCheck& check : plan_self_checks(setup, device, rng)) {
-    const bool passed = passes(check);
-    auto failure = !passed && traces ? explain(check, setup.bridge) : SelfTestFailure{};
+    SelfTestResult result = run_check(check);
+    const bool lost = std::holds_alternative<SelfTestFailure>(result);
+    if (lost && traces) result = explain(check, setup.bridge);
     // The kernel would probe its new neighbor later, and flood that frame if weaver has stopped.
     if (check.goal == SelfCheck::Goal::gateway)
       static_cast<void>(net::forget_neighbor(*nl, bridge->index, check.request.source.ip));
-    if (!passed) return failure;
+    if (lost) return result;
+    if (std::holds_alternative<SelfTestInconclusive>(result)) so_far = std::move(result);
   }
-  return setup.tests_routing ? test_routing(*nl, *bridge, *gateways, *container) : std::nullopt;
+  if (!setup.tests_routing) return so_far;
+  const SelfTestResult routing = test_routing(*nl, *bridge, *gateways, *container);
+  return std::holds_alternative<SelfTestFailure>(routing) ? routing : so_far;
 }
 
 }  // namespace weft::trace

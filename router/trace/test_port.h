@@ -2,7 +2,6 @@
 // The bridge port from which the self-test sends its frames. It disappears with this object.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,22 +11,23 @@
 
 namespace weft::trace {
 
+// Whether the bridge is known to have no container, so that there is nothing to test.
+bool has_no_containers(const std::string& bridge);
+
 class TestPort {
  public:
   // Creates the port and plugs it in, as far as that is not done yet.
   Result<> plug_in(const std::string& bridge);
 
-  // Blocks for up to a second. Returns the first failure, explained if `traces`. A round that
-  // cannot be set up has none, because other checks report a missing bridge or overlay port.
-  std::optional<SelfTestFailure> run_round(const SelfTestSetup& setup, std::uint64_t seed,
-                                           bool traces);
+  // Blocks for up to a second. Returns the first failure, explained if `traces`.
+  SelfTestResult run_round(const SelfTestSetup& setup, std::uint64_t seed, bool traces);
 
  private:
   Result<linux_net::Link> ensure_port(linux_net::Netlink& nl, const linux_net::Link& bridge);
-  bool prepare(linux_net::Netlink& nl, const linux_net::Link& bridge,
-               const std::vector<linux_net::Link>& ports);
-  bool passes(const SelfCheck& check);
-  std::optional<SelfTestFailure> explain(const SelfCheck& check, const std::string& bridge);
+  Result<> prepare(linux_net::Netlink& nl, const linux_net::Link& bridge,
+                   const std::vector<linux_net::Link>& ports);
+  SelfTestResult run_check(const SelfCheck& check);
+  SelfTestResult explain(const SelfCheck& check, const std::string& bridge);
 
   UniqueFd tap_;
 };

@@ -106,6 +106,53 @@ def kernel_path():
         check_frames_stay()
 
 
+def waiting_check(host, *words, command="status"):
+    return weave(host, command, "--check", "--wait", *words)
+
+
+def verdict_after_a_restart():
+    with mesh():
+        restart("h1", *FLAGS)
+        check("a healthy host passes at once", waiting_check("h1", "5s").returncode == 0)
+        wait_for("the other host has its report", 10,
+                 lambda: "unknown" not in lab("weave", "h2", "hosts"))
+        with chain("h1", "bridge", "forward", "ether type ip drop"):
+            restart("h1", *FLAGS)
+            check("an untested host is ready, and passes a check without --wait",
+                  weave("h1", "status", "--check").returncode == 0)
+            check("but is not called healthy", "Health:" not in lab("weave", "h1", "status"))
+            check("--ignore path-broken does not wait for the self-test",
+                  waiting_check("h1", "0", "--ignore", "path-broken").returncode == 0)
+            done = waiting_check("h2", "5s", command="hosts")
+            check("the other host's check waits for it", done.returncode == 3, done.stderr)
+            done = waiting_check("h1", "15s")
+            check("--wait ends with the verdict",
+                  done.returncode == 3 and "site guard" in done.stderr, done.stderr)
+            restart("h1", *FLAGS, "--self-test=false")
+            done = waiting_check("h1", "5s")
+            check("without the self-test, there is no wait and no advice",
+                  done.returncode == 0 and "self-test" not in done.stdout, done.stdout)
+
+
+def cannot_run():
+    with mesh():
+        lab("pod", "del", "p2")
+        for host in ("h1", "h2"):
+            lab("stop", host)
+            sh(host, "ip link add vethwe-test type bridge")
+            lab("start", host, *FLAGS)
+        check("a host without containers awaits no verdict",
+              "self-test" not in lab("weave", "h2", "status"))
+        done = waiting_check("h1", "20s")
+        check("a self-test without its port gives advice", done.returncode == 0 and all(
+            word in done.stdout for word in ("vethwe-test", "self-test-inconclusive")), done.stdout)
+        sh("h1", "ip link del vethwe-test")
+        wait_for("which ends when it runs again", ROUND_SECONDS + 5,
+                 lambda: "self-test" not in lab("weave", "h1", "status"))
+        check("a host without containers gives none",
+              "self-test" not in lab("weave", "h2", "status"))
+
+
 def tracked(host):
     return sh(host, "cat /proc/net/nf_conntrack")
 
@@ -143,4 +190,5 @@ def denials_follow_a_rotated_log():
         wait_for("the denial is in it", 10, lambda: ":4444" in host.log_tail(20))
 
 
-main(bridge, gateway_dns_and_routing, kernel_path, access_rules, denials_follow_a_rotated_log)
+main(bridge, gateway_dns_and_routing, kernel_path, verdict_after_a_restart, cannot_run,
+     access_rules, denials_follow_a_rotated_log)

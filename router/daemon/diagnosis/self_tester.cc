@@ -16,25 +16,26 @@ SelfTester::SelfTester(io::EventLoop& loop, std::uint64_t seed,
       port_(std::make_shared<trace::TestPort>()),
       timer_(loop, [this] { start_round(); }),
       helper_(loop) {
-  if (const auto plugged = port_->plug_in(setup_().bridge); !plugged)
+  const std::string bridge = setup_().bridge;
+  if (const auto plugged = port_->plug_in(bridge); !plugged)
     log(LogLevel::warning, "host", "the self-test has no port yet: " + to_string(plugged.error()));
-  timer_.arm(loop_.now() + trace::SelfTestSchedule::kInterval);
+  if (trace::has_no_containers(bridge)) schedule_.on_round(trace::SelfTestPassed{});
 }
 
 void SelfTester::start_round() {
   helper_.run([this, port = port_, setup = setup_(), schedule = schedule_] {
-    return [this, failure = port->run_round(setup, schedule.seed(), schedule.traces())] {
-      on_round(failure);
+    return [this, result = port->run_round(setup, schedule.seed(), schedule.traces())] {
+      on_round(result);
     };
   });
 }
 
-void SelfTester::on_round(const std::optional<trace::SelfTestFailure>& failure) {
-  const bool was_broken = !conditions().empty();
-  timer_.arm(loop_.now() + schedule_.on_round(failure));
-  if (was_broken && conditions().empty()) log(LogLevel::info, "host", "the self-test passes again");
-  if (!was_broken && !conditions().empty())
-    log(LogLevel::warning, "host", conditions().front().text);
+void SelfTester::on_round(const trace::SelfTestResult& result) {
+  const std::vector<std::string> before = codes_of(conditions());
+  timer_.arm(loop_.now() + schedule_.on_round(result));
+  if (codes_of(conditions()) == before) return;
+  if (conditions().empty()) return log(LogLevel::info, "host", "the self-test passes");
+  log(LogLevel::warning, "host", conditions().front().text);
 }
 
 }  // namespace weft::daemon

@@ -20,11 +20,13 @@ class SelfTester {
   // `loop` outlives this.
   SelfTester(io::EventLoop& loop, std::uint64_t seed, std::function<trace::SelfTestSetup()> setup);
 
+  // Call it once weaver has set up the host's firewall: an earlier round would test the old rules.
+  void start() { start_round(); }
   const Conditions& conditions() const { return schedule_.conditions(); }
 
  private:
   void start_round();
-  void on_round(const std::optional<trace::SelfTestFailure>& failure);
+  void on_round(const trace::SelfTestResult& result);
 
   io::EventLoop& loop_;
   std::function<trace::SelfTestSetup()> setup_;

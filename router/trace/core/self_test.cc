@@ -89,8 +89,7 @@ std::vector<SelfCheck> plan_self_checks(const SelfTestSetup& setup, const Device
   return out;
 }
 
-std::optional<SelfTestFailure> explain_self_check(const SelfCheck& check, Sightings seen,
-                                                  Surroundings around) {
+SelfTestResult explain_self_check(const SelfCheck& check, Sightings seen, Surroundings around) {
   seen = of_clients(std::move(seen), {check.request.source}, around.own_addresses());
   const bool returned = check.goal == Goal::mesh && keep_way_back(seen, around.overlay_devices());
   for (Device& device : around.devices) {
@@ -105,7 +104,12 @@ std::optional<SelfTestFailure> explain_self_check(const SelfCheck& check, Sighti
   if (answered && lost.fate == Fate::unseen) {
     lost = {.fate = Fate::dropped, .detail = "the bridge does not answer; see its ARP settings"};
   }
-  if (lost.fate != Fate::dropped || (lost.rule && is_deliberate(*lost.rule))) return std::nullopt;
+  if (lost.fate != Fate::dropped) {
+    return SelfTestInconclusive{
+        "its " + frame_name(check.probe) +
+        " frames are lost, but a trace shows no drop, so weaver may be overloaded"};
+  }
+  if (lost.rule && is_deliberate(*lost.rule)) return SelfTestPassed{};
   SelfTestFailure out = check.goal == Goal::gateway
                             ? SelfTestFailure{"gateway", "reach their gateway"}
                         : check.goal == Goal::dns ? SelfTestFailure{"dns", "reach the DNS server"}
@@ -118,17 +122,35 @@ std::optional<SelfTestFailure> explain_self_check(const SelfCheck& check, Sighti
   return out;
 }
 
-Duration SelfTestSchedule::on_round(const std::optional<SelfTestFailure>& failure) {
-  if (!failure) {
-    failures_ = 0;
-    conditions_.clear();
-    return kInterval;
+SelfTestSchedule::SelfTestSchedule(std::uint64_t seed)
+    : seed_(seed),
+      conditions_{Condition::advice(
+          "self-test-pending"_code,
+          "weaver has just started, and is still testing this host's bridge and firewall")} {}
+
+Duration SelfTestSchedule::on_round(const SelfTestResult& result) {
+  const bool traced = traces();
+  if (const auto* failure = std::get_if<SelfTestFailure>(&result)) {
+    if (traced) {
+      conditions_ = {Condition::problem("path-broken"_code, failure->text, failure->subject)};
+      inconclusive_ = 0;
+    }
+    failures_ = (failures_ + 1) % kFailuresPerTrace;
+    ++seed_;
+    return kRetry;
   }
-  if (traces())
-    conditions_ = {Condition::problem("path-broken"_code, failure->text, failure->subject)};
-  failures_ = (failures_ + 1) % kFailuresPerTrace;
-  ++seed_;
-  return kRetry;
+  failures_ = 0;
+  if (const auto* unknown = std::get_if<SelfTestInconclusive>(&result)) {
+    if (++inconclusive_ < kFailuresNeeded && !traced) return kRetry;
+    conditions_ = {Condition::advice(
+        "self-test-inconclusive"_code,
+        "the self-test cannot check this host's bridge and firewall: " + unknown->reason +
+            "; test them with weave ping --from")};
+  } else {
+    conditions_.clear();
+  }
+  inconclusive_ = 0;
+  return kInterval;
 }
 
 }  // namespace weft::trace

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // The logic of the self-test: which frames a host sends across its own bridge, what a failure
-// means, and when it becomes the condition path-broken.
+// means, and when it becomes a condition.
 #pragma once
 
 #include <chrono>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "base/condition.h"
@@ -42,10 +43,19 @@ struct SelfTestFailure {
   std::string text{};  // empty: it was not traced
 };
 
-// For a check that has failed under a trace. Returns nothing if this host's kernel is not at fault,
-// or if Weft has closed the path on purpose, which other conditions report.
-std::optional<SelfTestFailure> explain_self_check(const SelfCheck& check, Sightings seen,
-                                                  Surroundings around);
+// Also if there is nothing to test.
+struct SelfTestPassed {};
+
+// The test could not run, or could not tell why a frame was lost.
+struct SelfTestInconclusive {
+  std::string reason;
+};
+
+using SelfTestResult = std::variant<SelfTestPassed, SelfTestFailure, SelfTestInconclusive>;
+
+// For a check that has failed under a trace. It passes if Weft has closed the path on purpose,
+// which other conditions report.
+SelfTestResult explain_self_check(const SelfCheck& check, Sightings seen, Surroundings around);
 
 class SelfTestSchedule {
  public:
@@ -56,7 +66,8 @@ class SelfTestSchedule {
   // A trace changes the ruleset, so a lasting failure is explained again only this often.
   static constexpr int kFailuresPerTrace = 15;
 
-  explicit SelfTestSchedule(std::uint64_t seed) : seed_(seed) {}
+  // Its condition is self-test-pending until the first verdict.
+  explicit SelfTestSchedule(std::uint64_t seed);
 
   // For the next round. Addresses and ports change after a failure, so that a rule about only some
   // of them raises no alarm.
@@ -64,12 +75,13 @@ class SelfTestSchedule {
   bool traces() const { return (failures_ + 1) % kFailuresPerTrace == kFailuresNeeded; }
 
   // Returns the time until the next round.
-  Duration on_round(const std::optional<SelfTestFailure>& failure);
+  Duration on_round(const SelfTestResult& result);
   const Conditions& conditions() const { return conditions_; }
 
  private:
   std::uint64_t seed_;
   int failures_ = 0;
+  int inconclusive_ = 0;  // rounds since the last verdict
   Conditions conditions_;
 };
 

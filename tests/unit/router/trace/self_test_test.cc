@@ -5,12 +5,15 @@
 
 namespace weft::trace::self_test_test {
 
+using Codes = std::vector<std::string>;
+
 TEST_CASE("self-test: the fifth failure in a row is traced and reported, and one success ends it") {
   SelfTestSchedule schedule(1);
   std::set<std::uint64_t> seeds;
   int traces = 0;
   for (int failures = 0; failures < 30; ++failures) {
-    CHECK(schedule.conditions().empty() == (failures < 5));
+    CHECK(codes_of(schedule.conditions()) ==
+          Codes{failures < 5 ? "self-test-pending" : "path-broken"});
     seeds.insert(schedule.seed());
     traces += schedule.traces() ? 1 : 0;
     schedule.on_round(SelfTestFailure{"dns", schedule.traces() ? "why" : ""});
@@ -18,7 +21,7 @@ TEST_CASE("self-test: the fifth failure in a row is traced and reported, and one
   CHECK(schedule.conditions().at(0).text == "why");
   CHECK((traces == 2 && seeds.size() == 30));
   const std::uint64_t working = schedule.seed();
-  CHECK(schedule.on_round(std::nullopt) == SelfTestSchedule::kInterval);
+  CHECK(schedule.on_round(SelfTestPassed{}) == SelfTestSchedule::kInterval);
   CHECK((schedule.conditions().empty() && schedule.seed() == working));
 }
 
@@ -39,11 +42,39 @@ TEST_CASE("self-test: a busy daemon and Weft's own fence are not reported as a b
   const SelfCheck check{.probe = {.kind = ProbeKind::neighbor, .target = Ipv4Addr{1}}};
   const Surroundings around{.devices = {{.index = 2, .role = Device::Role::overlay, .master = 1}},
                             .bridge = 1};
-  CHECK_FALSE(explain_self_check(check, {.frames = {{.device = 2, .outgoing = true}}}, around));
+  CHECK(std::holds_alternative<SelfTestInconclusive>(
+      explain_self_check(check, {.frames = {{.device = 2, .outgoing = true}}}, around)));
   Sightings seen{.hooks = {{.kind = HookSeen::Kind::drop, .rule = {"bridge", "site", "c"}}}};
-  CHECK(explain_self_check(check, seen, around));
+  CHECK(std::holds_alternative<SelfTestFailure>(explain_self_check(check, seen, around)));
   seen.hooks[0].rule.table = "weft_fence";
-  CHECK_FALSE(explain_self_check(check, seen, around));
+  CHECK(std::holds_alternative<SelfTestPassed>(explain_self_check(check, seen, around)));
+}
+
+TEST_CASE("self-test: rounds without a result end in advice, and never in a broken path") {
+  SelfTestSchedule schedule(1);
+  const SelfTestInconclusive unknown{"no port"};
+  std::vector<SelfTestResult> before;
+  SUBCASE("it cannot run") {
+    before.assign(4, unknown);
+  }
+  SUBCASE("the trace explains nothing") {
+    before.assign(4, SelfTestFailure{});
+  }
+  SUBCASE("errors and losses alternate") {
+    for (int i = 0; i < 4; ++i)
+      before.insert(before.end(), {unknown, SelfTestFailure{}});
+  }
+  for (const SelfTestResult& result : before) {
+    CHECK(schedule.on_round(result) == SelfTestSchedule::kRetry);
+    CHECK(codes_of(schedule.conditions()) == Codes{"self-test-pending"});
+  }
+  schedule.on_round(unknown);
+  CHECK(codes_of(schedule.conditions()) == Codes{"self-test-inconclusive"});
+  CHECK(texts_of(schedule.conditions(), Severity::advice).at(0).find("no port") !=
+        std::string::npos);
+  schedule.on_round(SelfTestPassed{});
+  schedule.on_round(unknown);
+  CHECK(schedule.conditions().empty());
 }
 
 }  // namespace weft::trace::self_test_test
