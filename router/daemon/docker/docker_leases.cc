@@ -152,4 +152,11 @@ std::set<std::string> DockerLeases::containers() const {
   return out;
 }
 
+std::set<Ipv4Addr> DockerLeases::fixed(const std::string& id) const {
+  std::set<Ipv4Addr> out;
+  for (const Cidr held : held_by(control_.owned(), id + std::string(dns::kOfDocker)))
+    out.insert(held.addr());
+  return out;
+}
+
 }  // namespace weft::daemon

@@ -42,6 +42,7 @@ class DockerLeases {
   // The container is to hold these addresses and no others. `done` comes only if any are claimed.
   void set_fixed(const std::string& id, const std::set<Ipv4Addr>& addresses, Done done);
   std::set<std::string> containers() const;  // that hold any
+  std::set<Ipv4Addr> fixed(const std::string& id) const;
 
  private:
   void claim(const std::string& holder, const std::vector<Cidr>& addresses, Use use, Done done);

@@ -11,6 +11,7 @@
 #include "router/client/host_servers.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/dns/name_service.h"
+#include "router/daemon/docker/container_routes.h"
 #include "router/daemon/docker/free_block.h"
 #include "router/daemon/edges/host_network.h"
 #include "router/daemon/state/state_writer.h"
@@ -57,6 +58,9 @@ DockerService::DockerService(const Parts& parts)
 void DockerService::follow() {
   if (!options_.ipam || watch_) return;
   if (options_.dns.names) container_names_.emplace(names_, peer_.node().name());
+  // They apply before Docker answers, so that a restart of weaver changes no rule.
+  for (const std::string& id : leases_.containers())
+    static_addresses_[id] = leases_.fixed(id);
   const auto recall = [this] {
     std::set<std::string> ids = leases_.containers();
     if (container_names_) ids.merge(container_names_->containers());
@@ -147,8 +151,35 @@ void DockerService::on_container(const std::string& id, const DockerContainer& c
   if (setup_.block)
     std::erase_if(fixed, [this](Ipv4Addr one) { return setup_.block->contains(one); });
   leases_.set_fixed(id, fixed, [this, id](const auto&) { give_names(id); });
+  note_static(id, container, std::move(fixed));
   if (container_names_) container_names_->set(id, container.names);
   if (changed_) changed_();
+}
+
+// A stopped container keeps its entry, which is then in force for its first client.
+void DockerService::note_static(const std::string& id, const DockerContainer& container,
+                                std::set<Ipv4Addr> addresses) {
+  if (!addresses.empty() && container.network_count > 1) {
+    const std::vector<linux_net::Route> inside = routes_inside(container);
+    if (inside.empty()) return;
+    const bool replies_by_bridge = std::ranges::any_of(inside, [this](const auto& route) {
+      return route.is_default() && route.gateway && route.gateway->is_ipv4() &&
+             has_gateway(route.gateway->last_32_bits());
+    });
+    if (!replies_by_bridge) addresses.clear();
+  }
+  const bool changed = std::exchange(static_addresses_[id], addresses) != addresses;
+  if (addresses.empty()) static_addresses_.erase(id);
+  if (!changed) return;
+  for (const auto& handler : block_handlers_)
+    handler();
+}
+
+std::vector<Ipv4Addr> DockerService::static_addresses() const {
+  std::vector<Ipv4Addr> out;
+  for (const auto& [id, addresses] : static_addresses_)
+    out.insert(out.end(), addresses.begin(), addresses.end());
+  return out;
 }
 
 // A name ends when its address gets another holder, as it does when it is claimed for Docker.
@@ -352,6 +383,7 @@ void DockerService::take_back(std::function<void()> done) {
   if (container_names_) container_names_->keep_only({});
   container_names_.reset();
   watch_.reset();
+  static_addresses_.clear();
   steer_queries();
   for (const std::string& id : leases_.containers())
     leases_.set_fixed(id, {}, {});

@@ -61,6 +61,9 @@ class DockerService final : public DockerControl {
   void on_networks_change(OnNetworks handler) { networks_changed_ = std::move(handler); }
   // The addresses that Docker assigns.
   const std::optional<Cidr>& block() const { return setup_.block; }
+  // Outside the block, of the containers whose default gateway is this host's bridge.
+  std::vector<Ipv4Addr> static_addresses() const;
+  // Also for a change of static_addresses().
   void on_block_change(std::function<void()> handler) {
     block_handlers_.push_back(std::move(handler));
   }
@@ -75,6 +78,8 @@ class DockerService final : public DockerControl {
   void follow();
   void on_networks();
   void on_container(const std::string& id, const DockerContainer& container);
+  void note_static(const std::string& id, const DockerContainer& container,
+                   std::set<Ipv4Addr> addresses);
   void give_names(const std::string& id);
   void claim_all();
   void claim_gateway();
@@ -94,6 +99,7 @@ class DockerService final : public DockerControl {
   DockerSettings settings_;  // of daemon.json
   std::vector<std::string> host_servers_;
   DockerLeases leases_;
+  std::map<std::string, std::set<Ipv4Addr>> static_addresses_;  // by container
   DockerQueries queries_;
   DockerProcess process_;
   std::optional<DockerNames> container_names_;  // none with --no-dns

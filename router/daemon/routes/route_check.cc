@@ -6,10 +6,10 @@
 
 #include "base/printable.h"
 #include "base/text.h"
+#include "router/daemon/docker/container_routes.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/link.h"
 #include "router/host/linux/mesh_routing.h"
-#include "router/host/linux/netns.h"
 #include "router/routes/prefixes.h"
 #include "router/routes/service.h"
 
@@ -113,19 +113,6 @@ bool misses_route(const std::vector<linux_net::Route>& inside, const std::vector
     if (elsewhere && route.is_default() && (covers || prefix.prefix_len() == 0)) misses = true;
   }
   return misses;
-}
-
-std::vector<linux_net::Route> routes_inside(const DockerContainer& container) {
-  for (const std::string& path : container.namespaces) {
-    const auto ns = linux_net::NetNs::open(path);
-    if (!ns) continue;
-    auto nl = linux_net::Netlink::open(*ns);
-    if (!nl) continue;
-    auto found = linux_net::select_routes(
-        *nl, [](const linux_net::Route& route) { return route.table == linux_net::kMainTable; });
-    if (found) return std::move(*found);
-  }
-  return {};
 }
 
 }  // namespace

@@ -29,6 +29,7 @@ RouteSettings read_route_settings(const Options& options, const peer::Peer& peer
                     .mapping = mapping_of(options),
                     .no_masq_local = options.no_masq_local,
                     .docker_block = docker.block(),
+                    .docker_static = docker.static_addresses(),
                     .dns_via_exit = options.dns.via_exit,
                     .forward_from = network.forward_from(),
                     .service_ranges = options.service_ranges,

@@ -28,6 +28,7 @@ struct HostRules {
   std::vector<IpRange> local_ranges;
   // Containers whose gateway is this host: clients of their published ports keep their addresses.
   std::optional<Cidr> published{};
+  std::vector<Ipv4Addr> published_static{};  // more of them, outside that block
   // All of the above are numbers, and written in this family. Of IPv6 only unique local addresses
   // (RFC 4193) are masqueraded: global ones are meant to be routed.
   Family family = Family::ipv4;

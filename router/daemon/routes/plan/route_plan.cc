@@ -124,6 +124,7 @@ linux_net::HostRules host_nat(Family family, const std::vector<routes::Decision>
           .no_masq_local = settings.no_masq_local,
           .local_ranges = settings.local_ranges,
           .published = settings.docker_block,
+          .published_static = settings.docker_static,
           .family = family,
           .mapping = settings.mapping,
           .unmasqueraded_to = of_family(family, settings.no_masquerade, unmasqueraded),

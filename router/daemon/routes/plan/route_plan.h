@@ -29,6 +29,7 @@ struct RouteSettings {
   bool no_masq_local = false;
   std::vector<IpRange> local_ranges;  // this host's share of the ring
   std::optional<Cidr> docker_block;
+  std::vector<Ipv4Addr> docker_static;  // see DockerService::static_addresses()
   bool dns_via_exit = false;
   std::vector<IpNet> forward_from;  // sources that may enter the mesh by any interface
   std::vector<IpNet> service_ranges;
