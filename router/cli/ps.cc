@@ -12,6 +12,7 @@
 #include "router/cli/setup/docker_setup.h"
 #include "router/dns/core/domain_name.h"
 #include "router/dns/core/marks.h"
+#include "router/dns/core/short_id.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/addresses_in_use.h"
 #include "router/host/linux/link.h"
@@ -187,8 +188,10 @@ void add_dns_names(const Context& context, std::vector<PodRow>& rows) {
   const Api api(context);
   const auto domain = api.ask({.target = "/domain"});
   std::map<IpAddr, std::vector<std::string>> known;
-  for (const DnsEntry& entry : domain ? dns_entries(api) : std::vector<DnsEntry>())
+  for (const DnsEntry& entry : domain ? dns_entries(api) : std::vector<DnsEntry>()) {
+    if (dns::is_default_hostname(entry.name, entry.container)) continue;
     known[entry.address].push_back(dns::without_domain(entry.name, *domain));
+  }
   for (PodRow& row : rows) {
     std::vector<std::string>& all = row.names.emplace();
     for (const IpNet& address : row.addresses) {

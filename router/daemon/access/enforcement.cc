@@ -14,6 +14,7 @@
 #include "router/daemon/state/state_writer.h"
 #include "router/dataplane/dataplane.h"
 #include "router/dns/core/marks.h"
+#include "router/dns/core/short_id.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/attached_port.h"
 #include "router/host/linux/bridge.h"
@@ -97,6 +98,11 @@ Bytes stations_field(linux_net::Netlink& nl, rules::Station bridge,
     if (station) stations.push_back(std::move(*station));
   }
   return rules::write_stations(stations);
+}
+
+void add_chosen_names(const std::string& id, const DockerContainer& container, OwnContainers& own) {
+  for (const NamedAddress& named : container.names)
+    if (!dns::is_short_id(named.name, id)) own.names.insert(named);
 }
 
 }  // namespace
@@ -303,7 +309,8 @@ void Enforcement::add_registered(OwnContainers& own) const {
   }
   if (const peer::NameNews* names = parts_.peer.names()) {
     for (const dns::Entry& entry : names->table().own_entries()) {
-      own.names.insert({entry.address, entry.name, dns::marks_of(entry.container).alias});
+      if (!dns::is_default_hostname(entry.name, entry.container))
+        own.names.insert({entry.address, entry.name, dns::marks_of(entry.container).alias});
       // With live-restore they run while Docker does not answer.
       if (entry.container.ends_with(dns::kOfDocker)) own.addresses.insert(entry.address);
     }
@@ -311,7 +318,7 @@ void Enforcement::add_registered(OwnContainers& own) const {
   if (parts_.docker.containers() == nullptr) return;
   for (const auto& [id, container] : *parts_.docker.containers()) {
     own.addresses.insert(container.running_addresses.begin(), container.running_addresses.end());
-    own.names.insert(container.names.begin(), container.names.end());
+    add_chosen_names(id, container, own);
     if (container.service.empty()) continue;
     for (const IpAddr& address : container.running_addresses)
       own.names.insert({address, container.service + "." + own.domain, true});

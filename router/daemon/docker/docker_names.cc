@@ -2,7 +2,10 @@
 #include "router/daemon/docker/docker_names.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
+
+#include "router/dns/core/short_id.h"
 
 namespace weft::daemon {
 
@@ -15,10 +18,17 @@ DockerNames::DockerNames(NameControl& names, PeerName self) : names_(names) {
         {.address = entry.address,
          .name = entry.name,
          .alias = dns::marks_of(entry.container).alias});
+    if (!dns::is_short_id(entry.name, holder)) ++chosen_count_;
   }
 }
 
-void DockerNames::set(const std::string& id, const std::set<NamedAddress>& wanted) {
+void DockerNames::set(const std::string& id, std::set<NamedAddress> wanted) {
+  const auto is_chosen = [&id](const NamedAddress& named) {
+    return !dns::is_short_id(named.name, id);
+  };
+  chosen_count_ +=
+      std::ranges::count_if(wanted, is_chosen) - std::ranges::count_if(given_[id], is_chosen);
+  if (chosen_count_ > kChosenNamesMax) std::erase_if(wanted, std::not_fn(is_chosen));
   const std::string container = id + std::string(dns::kOfDocker);
   for (const NamedAddress& old : std::exchange(given_[id], wanted)) {
     if (wanted.contains(old)) continue;

@@ -7,6 +7,7 @@
 #include "base/json/dump.h"
 #include "base/json/parse.h"
 #include "router/dns/core/domain_name.h"
+#include "router/dns/core/short_id.h"
 
 namespace weft::daemon {
 namespace {
@@ -14,7 +15,6 @@ namespace {
 using DockerJson = nlohmann::json;
 
 constexpr std::size_t kIdSizeMax = 64;
-constexpr std::size_t kShortIdSize = 12;
 
 constexpr const char* kComposeProject = "com.docker.compose.project";
 constexpr const char* kComposeService = "com.docker.compose.service";
@@ -67,8 +67,8 @@ std::optional<Ipv4Addr> fixed_address(const DockerJson& network, const IpRange& 
   return address_in(docker_part(docker_part(network, "IPAMConfig"), "IPv4Address"), range);
 }
 
-// On all networks: a host name that was chosen for it, and PROJECT-SERVICE for Compose, whose
-// service names other projects have too.
+// On all networks: its hostname, and PROJECT-SERVICE for Compose, whose service names other
+// projects have too.
 std::vector<std::string> common_aliases(const DockerJson& container) {
   const DockerJson& config = docker_part(container, "Config");
   const std::string host = docker_text(docker_part(config, "Hostname"));
@@ -83,19 +83,25 @@ std::vector<std::string> common_aliases(const DockerJson& container) {
   return out;
 }
 
-void add_docker_names(const DockerJson& list, std::vector<std::string>& names) {
-  if (!list.is_array()) return;
-  for (const DockerJson& name : list)
-    if (names.size() < kNamesOfContainerMax) names.push_back(docker_text(name));
+// Docker lists the short ID too, which nobody uses unless it is the hostname.
+void add_docker_names(const DockerJson& network, const std::string& id,
+                      std::vector<std::string>& names) {
+  for (const char* key : {"Aliases", "DNSNames"}) {
+    const DockerJson& list = docker_part(network, key);
+    if (!list.is_array()) continue;
+    for (const DockerJson& name : list) {
+      if (names.size() < kNamesOfContainerMax && !dns::is_short_id(docker_text(name), id))
+        names.push_back(docker_text(name));
+    }
+  }
 }
 
-// The first of `given` is the container's own name. Docker also gives each container the beginning
-// of its id as a name, which nobody types.
-void add_named(const std::vector<std::string>& given, const IpAddr& address, const std::string& id,
+// The first of `given` is the container's own name.
+void add_named(const std::vector<std::string>& given, const IpAddr& address,
                const std::string& domain, std::set<NamedAddress>& out) {
   const std::string own = dns::registered_name(given.front(), domain);
   for (const std::string& name : given) {
-    if (name.empty() || (name.size() == kShortIdSize && id.starts_with(name))) continue;
+    if (name.empty()) continue;
     const std::string whole = dns::registered_name(name, domain);
     if (dns::is_domain_name(whole))
       out.insert({.address = address, .name = whole, .alias = whole != own});
@@ -129,7 +135,7 @@ DockerNet network_of(const DockerJson& network) {
                 .gateway = {}};
   const std::string id = docker_text(docker_part(network, "Id"));
   if (out.driver == "bridge" && out.bridge.empty() && is_container_id(id)) {
-    out.bridge = "br-" + id.substr(0, kShortIdSize);
+    out.bridge = "br-" + id.substr(0, dns::kShortIdSize);
   }
   for (const DockerJson& pool : docker_part(docker_part(network, "IPAM"), "Config")) {
     const auto subnet = IpNet::parse(docker_text(docker_part(pool, "Subnet")));
@@ -221,13 +227,12 @@ std::optional<DockerContainer> parse_container(std::string_view json_text, const
     out.namespaces = namespace_paths(container);
     std::vector<std::string> names = common_aliases(container);
     names.insert(names.begin(), out.name);
-    add_docker_names(docker_part(network, "Aliases"), names);
-    add_docker_names(docker_part(network, "DNSNames"), names);
-    add_named(names, *address, id, scope.domain, out.names);
+    add_docker_names(network, id, names);
+    add_named(names, *address, scope.domain, out.names);
     const auto ipv6 = IpAddr::parse(docker_text(docker_part(network, "GlobalIPv6Address")));
     if (ipv6 && scope.range.contains(ipv6->last_32_bits())) {
       out.running_addresses.push_back(*ipv6);
-      add_named(names, *ipv6, id, scope.domain, out.names);
+      add_named(names, *ipv6, scope.domain, out.names);
     }
   }
   return out;

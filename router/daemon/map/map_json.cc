@@ -15,6 +15,7 @@
 #include "router/daemon/status/report_json.h"
 #include "router/daemon/status/routes_format.h"
 #include "router/dns/core/domain_name.h"
+#include "router/dns/core/short_id.h"
 
 namespace weft::daemon {
 namespace {
@@ -128,7 +129,7 @@ class Map {
     if (!snapshot_.dns) return;
     const bool tell_others = snapshot_.dns->living <= kNamesToldMax;
     for (const dns::Entry& entry : snapshot_.dns->entries) {
-      if (!entry.alive()) continue;
+      if (!entry.alive() || dns::is_default_hostname(entry.name, entry.container)) continue;
       const std::string name = dns::without_domain(entry.name, snapshot_.dns->domain);
       const Ipv4Addr number = entry.address.last_32_bits();
       // Docker numbers the two families independently, and its containers have IPv4.

@@ -147,4 +147,25 @@ TEST_CASE("docker: following: hostile: senseless answers change nothing") {
   CHECK(docker.living() == std::vector<std::string>{"a.weave.local. 10.40.1.9"});
 }
 
+TEST_CASE("docker: names: default hostnames yield to other names on a crowded host") {
+  fake::FakeNames names{kSelf};
+  DockerNames given(names, kSelf);
+  const std::string hostname = kWeb.substr(0, 12) + ".weave.local.";
+  const auto has_hostname = [&](DockerNames& by) {
+    by.set(kWeb, {{Ipv4Addr{1}, "web.weave.local."}, {Ipv4Addr{1}, hostname, true}});
+    return names.table.living().addresses(hostname) != nullptr;
+  };
+  CHECK(has_hostname(given));
+  std::set<NamedAddress> many;
+  while (std::ssize(many) < DockerNames::kChosenNamesMax)
+    many.insert({Ipv4Addr{2}, std::to_string(many.size()) + ".weave.local."});
+  given.set(kGone, many);
+  CHECK_FALSE(has_hostname(given));
+  DockerNames restarted(names, kSelf);
+  CHECK_FALSE(has_hostname(restarted));
+  many.erase(many.begin());
+  restarted.set(kGone, many);
+  CHECK(has_hostname(restarted));
+}
+
 }  // namespace weft::daemon::docker_names_test

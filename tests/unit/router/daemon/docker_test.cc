@@ -26,8 +26,8 @@ const std::string kId(64, 'a');
 const NameScope kScope{.range = Cidr::parse("10.32.0.0/12")->range(), .domain = "weave.local."};
 
 // As Docker 20.10 and 28 tell it, without what nobody reads.
-std::string container(const std::string& names) {
-  return R"({"Id":")" + kId + R"(","Name":"/Web","Config":{"Hostname":")" + kId.substr(0, 12) +
+std::string container(const std::string& names, const std::string& hostname = "web") {
+  return R"({"Id":")" + kId + R"(","Name":"/Web","Config":{"Hostname":")" + hostname +
          R"(","Labels":{"x":"y"}},"NetworkSettings":{"Ports":{},"Networks":{"Env":{"IPAddress":)"
          R"("10.40.1.2",)" +
          names +
@@ -104,6 +104,13 @@ TEST_CASE("docker: names: name and aliases, in lower case, for addresses of the 
   CHECK(names_in(container(R"("Aliases":["db.weave.local","db.example","a b","",7])")) ==
         Names{"10.40.1.2 db.example.alias.weave.local.", "10.40.1.2 db.weave.local.",
               "10.40.1.2 web.weave.local."});
+}
+
+TEST_CASE("docker: names: the short ID is an alias if it is the hostname") {
+  const std::string id = kId.substr(0, 12);
+  CHECK(parse_container(container(R"("Aliases":null)", id), kScope)->names ==
+        std::set<NamedAddress>{{ip("10.40.1.2"), id + ".weave.local.", true},
+                               {ip("10.40.1.2"), "web.weave.local.", false}});
 }
 
 TEST_CASE("docker: lists: those with an address of the mesh") {
