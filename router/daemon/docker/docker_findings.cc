@@ -208,6 +208,52 @@ void compare_dns(const DockerFacts& facts, Conditions& out) {
   }
 }
 
+// By network: a running container that also is on the mesh.
+std::map<std::string, std::string> find_mesh_clients(const DockerState& docker) {
+  std::map<std::string, std::string> out;
+  for (const auto& [id, container] : docker.containers) {
+    if (container.running_addresses.empty()) continue;
+    for (const auto& [network, names] : container.network_names)
+      if (is_user_defined(network)) out.try_emplace(network, container.name);
+  }
+  return out;
+}
+
+// Docker forwards the name of a stopped container to weaver, which may know another one by it.
+void compare_private_names(const DockerFacts& facts, Conditions& out) {
+  const DockerNet* mesh = network_on(facts.docker, facts.bridge);
+  if (mesh == nullptr || facts.mesh_names == nullptr) return;
+  const std::map<std::string, std::string> clients = find_mesh_clients(facts.docker);
+  std::map<std::string, std::string> networks;  // by ambiguous name
+  const auto add = [&](const NetworkNames& all, const std::set<NamedAddress>& registered) {
+    const auto shared = all.find(mesh->name);
+    for (const auto& [network, names] : all) {
+      if (!clients.contains(network)) continue;
+      for (const std::string& name : names) {
+        if (shared != all.end() && shared->second.contains(name)) continue;
+        const std::string whole = name + "." + facts.domain + ".";
+        if (facts.mesh_names->addresses(whole) != nullptr &&
+            std::ranges::count(registered, whole, &NamedAddress::name) == 0)
+          networks.try_emplace(name, network);
+      }
+    }
+  };
+  for (const auto& [id, container] : facts.docker.containers)
+    add(container.network_names, container.names);
+  for (const auto& [id, names] : facts.docker.others)
+    add(names, {});
+  Conditions found;
+  for (const auto& [name, network] : networks) {
+    const std::string text =
+        join({"both the mesh and Docker's network", network, "have the name", name + ",", "so",
+              clients.at(network),
+              "reaches the mesh's container while the private one is stopped; rename one of them"},
+             " ");
+    found.push_back(Condition::advice("dns-private-name"_code, printable(text), name));
+  }
+  append_some(out, std::move(found), "private names also exist on the mesh");
+}
+
 }  // namespace
 
 const DockerNet* network_on(const DockerState& docker, const std::string& bridge) {
@@ -221,6 +267,7 @@ Conditions docker_findings(const DockerFacts& facts) {
   compare_network(facts, out);
   compare_addresses(facts, out);
   compare_dns(facts, out);
+  compare_private_names(facts, out);
   return out;
 }
 

@@ -11,6 +11,7 @@
 #include "ipam-crdt/owned_table.h"
 #include "router/daemon/docker/docker_host.h"
 #include "router/daemon/docker/docker_watch.h"
+#include "router/dns/core/directory.h"
 
 namespace weft::daemon {
 
@@ -30,7 +31,8 @@ struct DockerFacts {
   SearchRules host_search;
   std::string domain;  // without a final dot
   bool queries_dropped = false;
-  std::optional<DockerSettings> applied{};  // by the running Docker, if known
+  std::optional<DockerSettings> applied{};     // by the running Docker, if known
+  const dns::Directory* mesh_names = nullptr;  // null: this host answers no DNS queries
 };
 
 Conditions docker_findings(const DockerFacts& facts);

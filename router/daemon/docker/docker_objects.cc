@@ -96,6 +96,18 @@ void add_docker_names(const DockerJson& network, const std::string& id,
   }
 }
 
+std::set<std::string> short_names_on(const DockerJson& network, const std::string& id,
+                                     const std::string& own) {
+  std::vector<std::string> names{own};
+  add_docker_names(network, id, names);
+  std::set<std::string> out;
+  for (const std::string& name : names) {
+    if (dns::is_domain_name(name + ".") && dns::has_one_label(name + "."))
+      out.insert(dns::lower_case(name));
+  }
+  return out;
+}
+
 // The first of `given` is the container's own name.
 void add_named(const std::vector<std::string>& given, const IpAddr& address,
                const std::string& domain, std::set<NamedAddress>& out) {
@@ -189,11 +201,14 @@ DockerEvents::News DockerEvents::feed(std::string_view bytes) {
   return out;
 }
 
-std::optional<std::vector<std::string>> parse_containers(std::string_view json_text,
-                                                         const IpRange& range) {
+bool is_user_defined(std::string_view network) {
+  return network != "bridge" && network != "host" && network != "none";
+}
+
+std::optional<ContainerList> parse_containers(std::string_view json_text, const IpRange& range) {
   const DockerJson list = parse_lean(json_text);
   if (!list.is_array()) return std::nullopt;
-  std::vector<std::string> out;
+  ContainerList out;
   for (const DockerJson& container : list) {
     const std::string id = docker_text(docker_part(container, "Id"));
     const DockerJson& networks = docker_part(docker_part(container, "NetworkSettings"), "Networks");
@@ -201,7 +216,11 @@ std::optional<std::vector<std::string>> parse_containers(std::string_view json_t
         std::any_of(networks.begin(), networks.end(), [&](const DockerJson& network) {
           return running_address(network, range) || fixed_address(network, range);
         });
-    if (is_here && is_container_id(id) && out.size() < kContainersMax) out.push_back(id);
+    bool matters = is_here;
+    for (const auto& network : networks.items())
+      matters = matters || is_user_defined(network.key());
+    std::vector<std::string>& ids = is_here ? out.on_mesh : out.others;
+    if (matters && is_container_id(id) && ids.size() < kContainersMax) ids.push_back(id);
   }
   return out;
 }
@@ -215,8 +234,9 @@ std::optional<DockerContainer> parse_container(std::string_view json_text, const
       .name = name.substr(name.starts_with('/') ? 1 : 0), .addresses = {}, .names = {}};
   out.service = docker_text(
       docker_part(docker_part(docker_part(container, "Config"), "Labels"), kComposeService));
-  for (const DockerJson& network :
-       docker_part(docker_part(container, "NetworkSettings"), "Networks")) {
+  for (const auto& [key, network] :
+       docker_part(docker_part(container, "NetworkSettings"), "Networks").items()) {
+    out.network_names[key] = short_names_on(network, id, out.name);
     ++out.network_count;
     if (const auto fixed = fixed_address(network, scope.range)) out.addresses.insert(*fixed);
     const auto address = running_address(network, scope.range);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -28,6 +29,9 @@ struct NamedAddress {
   friend auto operator<=>(const NamedAddress&, const NamedAddress&) = default;
 };
 
+// By each network of a container, its names there: in lower case, and of one label.
+using NetworkNames = std::map<std::string, std::set<std::string>>;
+
 struct DockerContainer {
   std::string name;  // as Docker shows it
   // Of the mesh: those that it has, and those that it was given by --ip, also while it is stopped.
@@ -39,6 +43,7 @@ struct DockerContainer {
   std::vector<std::string> namespaces{};
   std::size_t network_count = 0;
   std::string service{};  // of Compose. After `docker compose run` it is not among its DNS names
+  NetworkNames network_names{};  // also while it is stopped
 };
 
 struct DockerNet {
@@ -73,9 +78,16 @@ class DockerEvents {
   bool skips_ = false;  // the rest of a line that is too long
 };
 
-// The ids of containers with an address in the range; nothing: it is no such list.
-std::optional<std::vector<std::string>> parse_containers(std::string_view json,
-                                                         const IpRange& range);
+// Docker resolves containers' names only on user-defined networks.
+bool is_user_defined(std::string_view network);
+
+// IDs, at most kContainersMax of each kind.
+struct ContainerList {
+  std::vector<std::string> on_mesh;  // with an address in the range
+  std::vector<std::string> others;   // on a user-defined network
+};
+// Nothing: it is no such list.
+std::optional<ContainerList> parse_containers(std::string_view json, const IpRange& range);
 // Nothing: it is no container.
 std::optional<DockerContainer> parse_container(std::string_view json, const NameScope& scope);
 // Nothing: it is no list of networks.

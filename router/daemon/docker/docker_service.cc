@@ -292,6 +292,8 @@ std::optional<DockerStatus> DockerService::status() const {
                     .applied = process_.applied_settings()};
   for (const Exposed& own : network_.exposed())
     facts.exposed.push_back(own.address);
+  if (names_.server() && peer_.names() != nullptr)
+    facts.mesh_names = &peer_.names()->table().living();
   const IpamOptions& ipam = *options_.ipam;
   if (ipam.mapping.prefix()) facts.subnet6 = ipam.mapping.in(Family::ipv6, ipam.default_subnet);
   out.conditions = docker_findings(facts);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/docker/docker_watch.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/text.h"
@@ -10,6 +11,8 @@ namespace weft::daemon {
 namespace {
 
 constexpr std::size_t kAskedMax = 4;
+// Containers outside the mesh matter only for advice, and a build host may have very many.
+constexpr std::size_t kOthersMax = 512;
 constexpr Duration kDockerPause = std::chrono::seconds(2);
 constexpr Duration kPauseAfterFailure = std::chrono::seconds(15);
 constexpr unsigned kDockerOk = 200, kDockerNotFound = 404;
@@ -58,6 +61,7 @@ void DockerWatch::listen() {
     log(LogLevel::info, "docker", "following the containers of " + parts_.api);
     follows_ = true;
     failed_ = told_ = false;
+    state_.others.clear();
     compare();
   };
   stream_ = docker_.start(std::move(events),
@@ -145,11 +149,18 @@ void DockerWatch::on_container_list(const HttpResponse& answer) {
   if (!containers) return on_failed("the containers", "status " + std::to_string(answer.status));
   // Those that are gone are asked for, too: an event may have overtaken the list.
   std::set<std::string> all = parts_.recall();
-  all.insert(containers->begin(), containers->end());
+  all.insert(containers->on_mesh.begin(), containers->on_mesh.end());
   for (const auto& [id, container] : state_.containers)
     all.insert(id);
   for (const std::string& id : all)
     look_at(id);
+  // Events keep the known ones current, so that a new network costs no request for each of them.
+  const std::set<std::string> listed(containers->others.begin(), containers->others.end());
+  std::size_t count = state_.others.size();
+  for (const auto& [id, names] : state_.others)
+    if (!listed.contains(id)) look_at(id);
+  for (const std::string& id : containers->others)
+    if (!state_.others.contains(id) && count++ < kOthersMax) look_at(id);
 }
 
 void DockerWatch::look_at(const std::string& id) {
@@ -188,7 +199,14 @@ void DockerWatch::on_container(const std::string& id, const HttpResponse& answer
   if (answer.status == kDockerOk) container = parse_container(answer.body, parts_.scope);
   if (!container) return on_failed("a container", "status " + std::to_string(answer.status));
   state_.containers.erase(id);
-  if (!container->addresses.empty()) state_.containers.emplace(id, *container);
+  state_.others.erase(id);
+  const bool has_names = std::ranges::any_of(
+      container->network_names, [](const auto& one) { return is_user_defined(one.first); });
+  if (!container->addresses.empty()) {
+    state_.containers.emplace(id, *container);
+  } else if (has_names && state_.others.size() < kOthersMax) {
+    state_.others.emplace(id, container->network_names);
+  }
   parts_.on_container(id, *container);
 }
 

@@ -19,6 +19,8 @@ struct DockerState {
   std::map<std::string, DockerContainer> containers;  // with addresses of the mesh, by id
   std::optional<std::vector<DockerNet>> networks;     // none: never
   std::uint64_t api_minor = 0;                        // 41 for the API version 1.41
+  // Some of the other containers, by id: those on user-defined networks.
+  std::map<std::string, NetworkNames> others{};
 };
 
 class DockerWatch {

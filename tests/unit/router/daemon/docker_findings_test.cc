@@ -113,4 +113,32 @@ TEST_CASE("docker: compose: advice only if different projects share a service na
   CHECK(start("c", "blog").ends_with("use blog-db or my-shop-db instead of db"));
 }
 
+TEST_CASE("docker: findings: advice for a private name only if a client could reach the mesh's") {
+  dns::Directory mesh;
+  mesh.add("db.weave.local.", Ipv4Addr{1});
+  DockerFacts facts = healthy_docker();
+  facts.mesh_names = &mesh;
+  DockerContainer& app = facts.docker.containers["a"];
+  app = {.name = "app",
+         .running_addresses = {Ipv4Addr{2}},
+         .network_names = {{"weave", {"app"}}, {"shop", {"app"}}, {"bridge", {"app"}}}};
+  NetworkNames& db = facts.docker.others["b"];
+  db = {{"shop", {"db", "shop-db-1"}}};
+  CHECK(has_one_with(texts_of(docker_findings(facts), Severity::advice),
+                     "shop have the name db, so app"));
+  SUBCASE("the mesh lacks the name") {
+    mesh.remove("db.weave.local.", Ipv4Addr{1});
+  }
+  SUBCASE("the client is stopped") {
+    app.running_addresses.clear();
+  }
+  SUBCASE("they share only the default network") {
+    db = {{"blog", {"db"}}, {"bridge", {"db"}}};
+  }
+  SUBCASE("it is a stopped replica of the mesh's service") {
+    db["weave"] = {"db"};
+  }
+  CHECK(docker_findings(facts).empty());
+}
+
 }  // namespace weft::daemon::docker_findings_test

@@ -117,8 +117,9 @@ TEST_CASE("docker: lists: those with an address of the mesh") {
   const std::string list =
       "[" + container(R"("Aliases":null)") +
       R"(,{"Id":"bb","NetworkSettings":{"Networks":{"x":{"IPAddress":"1.2.3.4"}}}}])";
-  CHECK(parse_containers(list, kScope.range) == std::vector<std::string>{kId});
-  CHECK(parse_containers("[]", kScope.range)->empty());
+  CHECK(parse_containers(list, kScope.range)->others == std::vector<std::string>{"bb"});
+  CHECK(parse_containers(list, kScope.range)->on_mesh == std::vector<std::string>{kId});
+  CHECK(parse_containers("[]", kScope.range)->on_mesh.empty());
   CHECK_FALSE(parse_containers("{}", kScope.range));
   CHECK_FALSE(parse_containers("[", kScope.range));
   CHECK_FALSE(parse_container("[]", kScope));
