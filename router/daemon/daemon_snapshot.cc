@@ -74,7 +74,6 @@ Snapshot Daemon::observed(gossip::Detail detail) const {
     name_strays(*peer_, *docker_, s.ipam->strays);
   }
   s.dns = names_->status(detail);
-  s.docker = docker_->status();
   s.forwarding_problems = network_.forwarding().problems;
   s.forwarding_off = network_.forwarding_off();
   s.mapping = mapping_of(options_);
@@ -82,6 +81,7 @@ Snapshot Daemon::observed(gossip::Detail detail) const {
   s.awaits_invitation = options_.awaits_invitation;
   s.awaits_membership = join_state() == trust::JoinState::invited;
   if (routes_) s.routes = routes_->status();
+  s.docker = docker_->status(s.routes.decisions);
   if (access_) s.access_rules = access_->status(detail);
   return s;
 }

@@ -16,10 +16,30 @@ namespace {
 constexpr std::size_t kContainersListedMax = 8;
 // From this version of its API on, Docker drops what others route to containers.
 constexpr std::uint64_t kDropsRoutedSince = 48;
+// From this one on, which is Docker 28.2, it is known to drop replies too.
+constexpr std::uint64_t kDropsRepliesSince = 50;
 constexpr const char* kSetUpAgain = "run: weave setup docker, then restart Docker";
 
 bool lists(const std::vector<std::string>& all, const std::string& one) {
   return std::ranges::find(all, one) != all.end();
+}
+
+void compare_routing(const DockerFacts& facts, const DockerNet& network, Conditions& out) {
+  if (facts.docker.api_minor < kDropsRoutedSince || network.routable) return;
+  const bool any_runs = std::ranges::any_of(facts.docker.containers, [](const auto& entry) {
+    return !entry.second.running_addresses.empty();
+  });
+  const bool drops_all = facts.docker.api_minor >= kDropsRepliesSince && !network.direct_routing &&
+                         !facts.applied.value_or(facts.settings).direct_routing;
+  const bool suffers = facts.needs_routed && any_runs && drops_all;
+  out.push_back(Condition::advice(
+      "docker-drops-routed"_code,
+      "this version of Docker drops packets that are routed to its network " +
+          printable(network.name) +
+          (suffers ? ", so this host's connections without masquerading fail in both directions"
+                   : ", as by BGP") +
+          "; see docs/docker.md, \"Routed traffic\""));
+  if (suffers) out.back().severity = Severity::problem;
 }
 
 void compare_network(const DockerFacts& facts, Conditions& out) {
@@ -70,12 +90,7 @@ void compare_network(const DockerFacts& facts, Conditions& out) {
                                                            .append(", which is not the mesh's")
                                                            .append(recreate)));
   }
-  if (facts.docker.api_minor >= kDropsRoutedSince && !network->routable) {
-    out.push_back(
-        Condition::advice("docker-drops-routed"_code,
-                          "this version of Docker drops packets that are routed to " + name +
-                              ", as by BGP; see docs/docker.md, \"Docker 28 and newer\""));
-  }
+  compare_routing(facts, *network, out);
 }
 
 void compare_addresses(const DockerFacts& facts, Conditions& out) {

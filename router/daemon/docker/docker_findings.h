@@ -33,6 +33,7 @@ struct DockerFacts {
   bool queries_dropped = false;
   std::optional<DockerSettings> applied{};     // by the running Docker, if known
   const dns::Directory* mesh_names = nullptr;  // null: this host answers no DNS queries
+  bool needs_routed = false;  // packets for containers' addresses are meant to arrive unmasqueraded
 };
 
 Conditions docker_findings(const DockerFacts& facts);

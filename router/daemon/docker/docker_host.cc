@@ -67,7 +67,9 @@ DockerSettings parse_docker_settings(std::string_view text, std::string_view bri
   return {.dns = texts("dns"),
           .search = texts("dns-search"),
           .options = texts("dns-opts"),
-          .default_bridge = named.size() == 1 && named.front() == bridge};
+          .default_bridge = named.size() == 1 && named.front() == bridge,
+          .direct_routing = file.value("allow-direct-routing", nlohmann::json()) == true ||
+                            file.value("iptables", nlohmann::json()) == false};
 }
 
 DockerSettings read_docker_settings(std::string_view bridge) {
@@ -82,6 +84,9 @@ std::string docker_settings_text() {
   nlohmann::json out;
   for (const char* key : {"bridge", "dns", "dns-search", "dns-opts"}) {
     if (file.contains(key) && (file[key].is_string() || file[key].is_array())) out[key] = file[key];
+  }
+  for (const char* key : {"allow-direct-routing", "iptables"}) {
+    if (file.contains(key) && file[key].is_boolean()) out[key] = file[key];
   }
   return dump_json(out);
 }

@@ -15,6 +15,7 @@ namespace weft::daemon {
 struct DockerSettings {
   std::vector<std::string> dns, search, options;  // "dns", "dns-search" and "dns-opts"
   bool default_bridge = false;                    // "bridge" is ours
+  bool direct_routing = false;  // "allow-direct-routing" is on, or "iptables" is off
 };
 
 // Of the text of daemon.json. What cannot be read is empty: Docker does not start with it. Pure.

@@ -22,12 +22,13 @@ constexpr std::size_t kNetworksMax = 4096;
 
 // Keeps only the fields that are read here. Others may hold secrets, or megabytes of labels.
 DockerJson parse_lean(std::string_view text) {
-  static const std::set<std::string_view> kWanted{// clang-format off
+  static const std::set<std::string_view> kWanted{
+      // clang-format off
       "Aliases", "Config", "DNSNames", "Domainname", "Driver", "Gateway", "GlobalIPv6Address",
       "Hostname", "IPAM", "IPAMConfig", "IPAddress", "IPRange", "IPv4Address", "Id", "Internal",
       "Labels", "MacAddress", "Name", "NetworkSettings", "Networks", "Options", "Pid", "SandboxKey",
       "State", "Subnet", "com.docker.network.bridge.gateway_mode_ipv4",
-      "com.docker.network.bridge.name"};
+      "com.docker.network.bridge.name", "com.docker.network.bridge.trusted_host_interfaces"};
   // clang-format on
   std::vector<std::string> path;  // the key at each depth
   const auto keep = [&path](int depth, DockerJson::parse_event_t event, const DockerJson& parsed) {
@@ -144,7 +145,9 @@ DockerNet network_of(const DockerJson& network) {
                 .routable = option("gateway_mode_ipv4") == "nat-unprotected",
                 .subnets = {},
                 .block = {},
-                .gateway = {}};
+                .gateway = {},
+                .direct_routing = option("gateway_mode_ipv4") == "routed" ||
+                                  !option("trusted_host_interfaces").empty()};
   const std::string id = docker_text(docker_part(network, "Id"));
   if (out.driver == "bridge" && out.bridge.empty() && is_container_id(id)) {
     out.bridge = "br-" + id.substr(0, dns::kShortIdSize);

@@ -54,6 +54,7 @@ struct DockerNet {
   std::vector<IpNet> subnets;
   std::optional<Cidr> block;  // the part of the IPv4 subnet whose addresses Docker assigns
   std::optional<Ipv4Addr> gateway;
+  bool direct_routing = false;  // other options admit some routed packets, such as replies
 };
 
 // What gets a name: addresses in the range, by names below the domain ("weave.local.").

@@ -36,6 +36,18 @@ std::string bare_domain(const Options& options) {
   return options.dns.domain.substr(0, options.dns.domain.size() - 1);
 }
 
+// Packets from another host's gateway arrive on the bridge, where Docker admits them. Only IPv4
+// counts, because Docker's default network has no IPv6.
+bool needs_routed(const Options& options, const std::vector<routes::Decision>& decisions) {
+  const auto enters_here = [](const routes::Decision& route) {
+    return !route.wanted.masquerade && route.wanted.prefix.family() == Family::ipv4 &&
+           (route.state == routes::State::gateway || route.state == routes::State::local);
+  };
+  return options.route_table != 0 ||
+         std::ranges::count(options.no_masquerade, Family::ipv4, &IpNet::family) != 0 ||
+         std::ranges::any_of(decisions, enters_here);
+}
+
 }  // namespace
 
 DockerService::DockerService(const Parts& parts)
@@ -270,7 +282,8 @@ bool DockerService::has_gateway(Ipv4Addr address) const {
   return address == (network != nullptr && network->gateway ? network->gateway : info().gateway);
 }
 
-std::optional<DockerStatus> DockerService::status() const {
+std::optional<DockerStatus> DockerService::status(
+    const std::vector<routes::Decision>& decisions) const {
   if (!setup_.block && !watch_) return std::nullopt;
   DockerStatus out{.api = options_.docker_api, .block = setup_.block, .follows = follows()};
   if (!watch_ || changing_) return out;
@@ -294,6 +307,7 @@ std::optional<DockerStatus> DockerService::status() const {
     facts.exposed.push_back(own.address);
   if (names_.server() && peer_.names() != nullptr)
     facts.mesh_names = &peer_.names()->table().living();
+  facts.needs_routed = needs_routed(options_, decisions);
   const IpamOptions& ipam = *options_.ipam;
   if (ipam.mapping.prefix()) facts.subnet6 = ipam.mapping.in(Family::ipv6, ipam.default_subnet);
   out.conditions = docker_findings(facts);

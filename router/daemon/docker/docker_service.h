@@ -50,7 +50,7 @@ class DockerService final : public DockerControl {
   void on_stop() { queries_.keep(loop_.now(), std::nullopt); }
   bool has_gateway(Ipv4Addr address) const;
   // Nothing while nothing is set up.
-  std::optional<DockerStatus> status() const;
+  std::optional<DockerStatus> status(const std::vector<routes::Decision>& decisions) const;
   // As Docker has last told them, by id; null while nothing is set up.
   const std::map<std::string, DockerContainer>* containers() const {
     return watch_ ? &watch_->state().containers : nullptr;

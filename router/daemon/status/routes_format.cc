@@ -130,10 +130,10 @@ void add_blocked_docker_networks(const RoutesStatus& status, Conditions& out) {
 void add_bypassing_containers(const RoutesStatus& status, Conditions& out) {
   const bool has_exit = std::ranges::any_of(status.decisions, &routes::Decision::is_our_exit);
   const std::string what = has_exit ? "the exit host" : "the subnet routes";
-  const std::string text =
-      " bypasses " + what +
-      ", because its default route is on another network; point that route at the bridge, or make "
-      "the other Docker network internal";
+  const std::string text = " bypasses " + what +
+                           ", because its default route is on another network; point that route at "
+                           "the bridge (in Compose, set gw_priority: 1 on the network weave), or "
+                           "make the other Docker network internal";
   Conditions found;
   for (const std::string& name : status.bypassing) {
     found.push_back(

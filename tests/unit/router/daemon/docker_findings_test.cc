@@ -141,4 +141,26 @@ TEST_CASE("docker: findings: advice for a private name only if a client could re
   CHECK(docker_findings(facts).empty());
 }
 
+TEST_CASE("docker: findings: dropped routed packets are a problem only where traffic suffers") {
+  DockerFacts facts = healthy_docker();
+  facts.docker.api_minor = 51;
+  facts.docker.containers["a"] = {.running_addresses = {Ipv4Addr{2}}};
+  facts.needs_routed = true;
+  CHECK(has_one_with(texts_of(docker_findings(facts), Severity::problem), "without masquerading"));
+  SUBCASE("everything is masqueraded") {
+    facts.needs_routed = false;
+  }
+  SUBCASE("no container runs") {
+    facts.docker.containers.clear();
+  }
+  SUBCASE("the network trusts an interface") {
+    facts.docker.networks->front().direct_routing = true;
+  }
+  SUBCASE("Docker has no firewall rules") {
+    facts.settings.direct_routing =
+        parse_docker_settings(R"({"iptables": false})", "weave").direct_routing;
+  }
+  CHECK(has_one_with(texts_of(docker_findings(facts), Severity::advice), "BGP"));
+}
+
 }  // namespace weft::daemon::docker_findings_test
