@@ -352,7 +352,7 @@ void DockerPreparation::print_warnings() const {
   if (drops_routed_packets(api_version_) && !unprotected) {
     note(
         "this version of Docker drops packets that are routed to its containers, as by BGP: see "
-        "docs/docker.md, \"Docker 28 and newer\"");
+        "docs/docker.md, \"Routed traffic\"");
   }
 }
 
