@@ -122,6 +122,8 @@ BREAKAGES = (
     Breakage("ping-always-passes", "ping", "plain", "weave",
              _on("ping", """echo '{"place": null, "rule": null, "problem": null}'; exit""")),
     Breakage("self-test-fails", "self-test", "fault", "weaver", _drop("iifname vethwe-test")),
+    Breakage("untested-is-healthy", "self-test", "plain", "weave",
+             _on("status --check", 'set -- "$@" --ignore self-test-pending')),
     Breakage("weave-npc-crashes", "crash", "rules", "weave",
              _after("policy apply", '(sleep 4; kill -SEGV $(pidof weave-npc)) >&- 2>&- & :')),
     Breakage("route-is-not-stored", "command", "routes", "weave", _on("route add 192", "exit")),

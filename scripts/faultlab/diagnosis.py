@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks `weave ping --from` against the model, and that the self-test has raised no alarm."""
+"""Checks `weave ping --from` against the model, and the verdicts of the self-test."""
 import dataclasses
 import json
 import re
@@ -9,10 +9,12 @@ from . import model, selection
 from .judge import Judge
 from .mesh import Mesh
 from .timeline import Timeline
+from .world import World
 
 PINGS_MAX = 3
 UNUSED_PORT = 8099
 LOG_LINES = 100_000
+SELF_TEST_CODES = {"path-broken", "self-test-pending", "self-test-inconclusive"}
 ALARM = re.compile(r'level=warning component=host .*msg="(containers cannot .*)"')
 
 
@@ -21,6 +23,28 @@ def check_self_test(mesh: Mesh, timeline: Timeline, judge: Judge) -> None:
     for host in timeline.world.members():
         if found := ALARM.search(mesh.machines[host].host.log_tail(LOG_LINES)):
             judge.violate("self-test", host, found[1], [host])
+
+
+def check_restart(mesh: Mesh, world: World, judge: Judge) -> None:
+    """The upgrade guide's check fails if a host restarts with a broken bridge, and the self-test
+    passes after the repair. It stops traffic, so call it after the probes have ended."""
+    host = next((name for name in world.members() if mesh.containers[name].running
+                 and not world.hosts[name].released and not world.hosts[name].ephemeral
+                 and not mesh.machines[name].problems()), None)
+    if not host:
+        return
+    machine, check = mesh.machines[host], ("weave", "status", "--check", "--wait")
+    machine.weave("stop")
+    machine.must("nft", "table bridge planted { chain c { type filter hook forward priority -400; "
+                 "policy drop; }; }")
+    machine.weave("launch")
+    if machine.run(*check, "1s", "--ignore", "starting").returncode == 0:
+        judge.violate("self-test", host, "its check passes after a restart with a broken bridge",
+                      [host])
+    machine.must("nft", "delete table bridge planted")
+    machine.run(*check, "30s")
+    if left := SELF_TEST_CODES.intersection(machine.condition_codes()):
+        judge.violate("self-test", host, f"it reports {min(left)} after the repair", [host])
 
 
 def check_pings(mesh: Mesh, timeline: Timeline, judge: Judge) -> None:

@@ -27,7 +27,7 @@ INVARIANTS = {
     "dns": "containers resolve live and outside names, and no dead ones",
     "policy-test": "weave policy test agrees with the model",
     "ping": "weave ping --from passes on working paths, and finds a planted rule",
-    "self-test": "the self-test raises no false alarm",
+    "self-test": "the self-test raises no false alarm, and a check after a restart waits for it",
     "truth": f"after {HEAL_SECONDS} s without traffic, a running host reports it, with the cause",
     "healthy": f"every host is healthy {HEALTHY_SECONDS} s after the last repair",
     "hosts": "weave hosts lists exactly the members, and in the end as healthy",

@@ -126,6 +126,7 @@ class _Run:
         self._prober.update({}, {}, [])
         bursts.check_order(self._mesh, self._timeline.world, self._judge)
         self._admin.check_public_addresses(self._timeline.world)
+        diagnosis.check_restart(self._mesh, self._timeline.world, self._judge)
         # Docker keeps its own network, and the rules for it.
         self._inspector.check_reset(host for host in self._timeline.world.members()
                                     if host not in self._mesh.dockers)
