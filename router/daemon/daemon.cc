@@ -204,8 +204,10 @@ void Daemon::watch_host() {
   });
   watcher_->keep({.name = "bridge's routes", .interval = kUpkeepInterval, .pause = kUplinkPause},
                  {.links = true, .addresses = true}, [this] {
-                   return host_watch::Finding{.conditions = find_diverted_subnets(
-                                                  options_.bridge, network_.exposed_addresses())};
+                   host_watch::Finding found = network_.restore_bridge_routes();
+                   found.conditions =
+                       find_diverted_subnets(options_.bridge, network_.exposed_addresses());
+                   return found;
                  });
   watch_ports();
   route_table_.watch(*watcher_);

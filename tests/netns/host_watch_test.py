@@ -91,11 +91,34 @@ def diverted(what):
 
 def routes():
     with running("--hosts", "2"):
-        ip("route", "del", "10.32.0.0/12")
-        diverted("a deleted route")
         ip("route", "add", "10.0.0.0/8", "dev", "eth0", "table", "52")
         ip("rule", "add", "priority", "5270", "lookup", "52")
         diverted("a VPN's route")
+
+
+def bridge_routes():
+    return sorted(line for family in ("-4", "-6")
+                  for line in ip(family, "route", "show", "dev", "weave").splitlines())
+
+
+def prefix_routes():
+    with running("--hosts", "1", "--", "--ipalloc-range6=fd10:32::/64"):
+        first = bridge_routes()
+        weave("h1", "expose", "--no-forward", "10.77.0.1/24")
+        before = bridge_routes()
+        check("a second subnet has a route of each family", len(before) == len(first) + 2)
+        for family in ("-4", "-6"):
+            ip(family, "route", "flush", "dev", "weave")
+        wait_for("deleted routes are back as the kernel made them", WITHIN + 2,
+                 lambda: bridge_routes() == before)
+        check("the pod reaches its gateway", ping("p1", gateway(), 1) == 100)
+        wait_for("the host is healthy", WITHIN + 2, healthy)
+        weave("h1", "hide", "10.77.0.1/24")
+        check("a restored route goes with its address", bridge_routes() == first,
+              str(bridge_routes()))
+        ip("route", "replace", "unreachable", "10.32.0.0/12")
+        wait_for("an operator's route in its place stays, and is a problem", WITHIN + 2,
+                 lambda: "does not route" in weave("h1", "status", "--check").stderr)
 
 
 def our_tables():
@@ -193,4 +216,4 @@ def multicast():
         check("multicast: a member on another host gets all after a restart", got >= 35, str(got))
 
 
-main(host_watch, routes, multicast)
+main(host_watch, routes, prefix_routes, multicast)

@@ -228,6 +228,12 @@ def host():
         check("and nothing once that is done", "IPv6 is not forwarded" not in status("h1"))
         reaches("a pod reaches the world", ns_of("p1"), "fd98::9")
         check("masqueraded, if its prefix is a local one", seen_outside("p1") == "fd98::1")
+        link_local = sh(H1, "ip -br -6 addr show dev weave scope link")
+        sh(H1, "ip -6 addr flush dev weave scope link")
+        wait_for("the bridge has its link-local address again", PATIENCE,
+                 lambda: sh(H1, "ip -br -6 addr show dev weave scope link") == link_local)
+        sh(H1, "ip -6 neigh flush dev weave")
+        reaches("so replies from the world find the pod", ns_of("p1"), "fd98::9")
 
     own = addresses(H1, "weave")
     for harm in ("ip -6 addr flush dev weave", "sysctl -w net.ipv6.conf.weave.disable_ipv6=1"):

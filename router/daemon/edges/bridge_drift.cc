@@ -55,6 +55,23 @@ bool was_changed(const net::Link& pod_end, net::IfIndex bridge) {
   return pod_end.master ? pod_end.master == bridge && !pod_end.up : pod_end.up;
 }
 
+bool includes_ipv6(const std::vector<IpNet>& addresses) {
+  return std::ranges::count(addresses, Family::ipv6, &IpNet::family) != 0;
+}
+
+// Linux needs a link-local address to solicit neighbors for forwarded packets. It creates one only
+// at the moment when the link starts running.
+std::optional<IpNet> missing_link_local(const DesiredBridge& desired, const net::Link* bridge,
+                                        const std::vector<net::IfAddr>& addresses) {
+  constexpr std::uint8_t kPrefixLength = 64;
+  if (bridge == nullptr || !bridge->running || !includes_ipv6(desired.addresses))
+    return std::nullopt;
+  const bool has_one = std::ranges::any_of(addresses, [bridge](const net::IfAddr& one) {
+    return one.link == bridge->index && net::is_link_local6(one.address);
+  });
+  return has_one ? std::nullopt : IpNet::make(link_local_of(desired.mac), kPrefixLength);
+}
+
 }  // namespace
 
 bool is_docker_veth(const net::Link& link) {
@@ -77,10 +94,12 @@ BridgeDrift compare_bridge(const DesiredBridge& desired, const std::vector<net::
     const bool there = std::any_of(addresses.begin(), addresses.end(), [&](const net::IfAddr& a) {
       return a.link == index && a.address == address;
     });
-    if (there) continue;
-    out.addresses.push_back(address);
-    out.texts.push_back("address " + address.text());
+    if (!there) out.addresses.push_back(address);
   }
+  if (const auto address = missing_link_local(desired, bridge, addresses))
+    out.addresses.push_back(*address);
+  for (const IpNet& address : out.addresses)
+    out.texts.push_back("address " + address.text());
   for (const net::Link& link : links) {
     const bool is_port = bridge != nullptr && link.master == index;
     if (!net::is_pod_end(link) && !(is_port && is_docker_veth(link)) &&
@@ -94,6 +113,27 @@ BridgeDrift compare_bridge(const DesiredBridge& desired, const std::vector<net::
     if (!was_changed(link, index)) continue;
     out.pod_ends.push_back(link);
     out.texts.push_back("port " + link.name);
+  }
+  return out;
+}
+
+std::vector<IpNet> addresses_without_route(const std::vector<IpNet>& desired,
+                                           const net::Link& bridge,
+                                           const std::vector<net::IfAddr>& addresses,
+                                           const std::vector<net::Route>& routes) {
+  // In a VRF, the routes belong in another table.
+  if (!bridge.running || bridge.master) return {};
+  std::set<IpNet> routed;
+  for (const net::Route& route : routes)
+    routed.insert(route.to);
+  std::vector<IpNet> out;
+  for (const auto& [link, address] : addresses) {
+    if (link != bridge.index || address == IpNet::single(address.addr())) continue;
+    const bool is_ours = net::is_link_local6(address)
+                             ? includes_ipv6(desired)
+                             : std::ranges::count(desired, address.subnet(), &IpNet::subnet) != 0;
+    // A subnet's route belongs to its primary address, which is listed first.
+    if (is_ours && routed.insert(address.subnet()).second) out.push_back(address);
   }
   return out;
 }

@@ -11,6 +11,7 @@
 #include "router/host/linux/addr.h"
 #include "router/host/linux/bridge_plumbing.h"
 #include "router/host/linux/link.h"
+#include "router/host/linux/route.h"
 
 namespace weft::daemon {
 
@@ -36,7 +37,15 @@ struct BridgeDrift {
 // By its name. It may belong to any of Docker's networks.
 bool is_docker_veth(const linux_net::Link& link);
 
+// `addresses` includes the bridge's link-local ones.
 BridgeDrift compare_bridge(const DesiredBridge& desired, const std::vector<linux_net::Link>& links,
                            const std::vector<linux_net::IfAddr>& addresses);
+
+// The bridge's addresses whose prefix route is not among its `routes`. Only the subnets of
+// `desired` count, and with IPv6 the link-local one. `addresses` is in the kernel's order.
+std::vector<IpNet> addresses_without_route(const std::vector<IpNet>& desired,
+                                           const linux_net::Link& bridge,
+                                           const std::vector<linux_net::IfAddr>& addresses,
+                                           const std::vector<linux_net::Route>& routes);
 
 }  // namespace weft::daemon

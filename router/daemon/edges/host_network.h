@@ -76,6 +76,8 @@ class HostNetwork {
   int mtu() const { return mtu_; }
   // Those of the exposed numbers, in each family.
   std::vector<IpNet> exposed_addresses() const;
+  // Restores the routes to their subnets, except one that another program's route has replaced.
+  host_watch::Finding restore_bridge_routes() const;
   const std::vector<Exposed>& exposed() const { return exposed_; }
   // Whether the bridge has this number as IPv4. Where new containers get IPv6 alone, it keeps what
   // it had for those of before.

@@ -45,6 +45,16 @@ void log_removal(const netfilter::WeaveRemoved& removed) {
   }
 }
 
+// The host's addresses, including the link-local ones of the bridge.
+Result<std::vector<net::IfAddr>> addresses_with_link_local(net::Netlink& nl, net::IfIndex bridge) {
+  auto all = net::list_addrs(nl);
+  if (!all) return all;
+  const auto link_local = net::link_local_addrs(nl, bridge);
+  if (!link_local) return link_local.error();
+  all->insert(all->end(), link_local->begin(), link_local->end());
+  return all;
+}
+
 }  // namespace
 
 void HostNetwork::watch(host_watch::HostWatcher& watcher, IsDockerMac is_docker_mac) {
@@ -75,7 +85,9 @@ net::BridgeSpec HostNetwork::bridge_spec() const {
 Result<BridgeDrift> HostNetwork::bridge_drift(net::Netlink& nl) const {
   const auto links = net::list_links(nl);
   if (!links) return links.error();
-  const auto addresses = net::list_addrs(nl);
+  const auto bridge = std::ranges::find(*links, options_.bridge, &net::Link::name);
+  const auto addresses =
+      addresses_with_link_local(nl, bridge == links->end() ? net::IfIndex{} : bridge->index);
   if (!addresses) return addresses.error();
   std::set<net::IfIndex> docker_ports;
   for (const net::Link& link : *links) {
@@ -147,6 +159,31 @@ Result<> HostNetwork::repair_bridge(net::Netlink& nl, const BridgeDrift& drift) 
     note(net::plug_in_pod_end(nl, end, bridge->index, hairpin));
   }
   return result;
+}
+
+Finding HostNetwork::restore_bridge_routes() const {
+  // restore_bridge() reports these three failures.
+  auto nl = net::Netlink::open();
+  if (!nl) return {};
+  const auto bridge = net::find_link(*nl, options_.bridge);
+  if (!bridge) return {};
+  const auto addresses = addresses_with_link_local(*nl, bridge->index);
+  if (!addresses) return {};
+  Finding out;
+  for (const Family family : kFamilies) {
+    std::vector<IpNet> desired = exposed_addresses();
+    std::erase_if(desired, [family](const IpNet& one) { return one.family() != family; });
+    if (desired.empty()) continue;
+    const auto routes = net::link_routes(*nl, bridge->index, family);
+    if (!routes) return wrong(to_string(routes.error()));
+    for (const IpNet& address : addresses_without_route(desired, *bridge, *addresses, *routes)) {
+      const std::string text = "route " + address.subnet().text();
+      const auto added = net::add_prefix_route(*nl, bridge->index, address);
+      if (!added) out.wrong.push_back("cannot restore " + text + ": " + to_string(added.error()));
+      if (added && *added) out.put_back.push_back(text);
+    }
+  }
+  return out;
 }
 
 // The CNI plugin makes these rules when a container comes; here they are kept as they were made.

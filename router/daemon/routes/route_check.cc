@@ -98,8 +98,7 @@ std::string diversion_of(linux_net::Netlink& nl, const linux_net::Link& bridge, 
            " rule add to " + subnet.text() + " lookup main priority 1";
   }
   if (taken && !taken->is_default()) return "";
-  return "its route is missing, or a routing rule rejects it; see ip rule, or run: " + ip +
-         " route add " + subnet.text() + " dev " + bridge.name;
+  return "a route or a routing rule rejects it; see " + ip + " route and " + ip + " rule";
 }
 
 // An exit host is for all traffic, so a default route of either family bypasses it.

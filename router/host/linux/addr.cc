@@ -14,17 +14,21 @@
 namespace weft::linux_net {
 namespace {
 
-std::optional<IfAddr> parse_addr(nlmsghdr* answer) {
+std::optional<IfAddr> parse_any_addr(nlmsghdr* answer) {
   if (answer->nlmsg_type != RTM_NEWADDR) return std::nullopt;
   const auto* fixed = static_cast<const ifaddrmsg*>(nlmsg_data(answer));
   const Attributes<IFA_MAX> attributes(answer, sizeof(ifaddrmsg));
   const auto local = attributes.ip(IFA_LOCAL);
   const auto ip = local ? local : attributes.ip(IFA_ADDRESS);
   if (!ip || fixed->ifa_family != address_family(ip->family())) return std::nullopt;
-  if (!ip->is_ipv4() && ip->link_local()) return std::nullopt;
   const auto address = IpNet::make(*ip, fixed->ifa_prefixlen);
   if (!address) return std::nullopt;
   return IfAddr{.link = {static_cast<int>(fixed->ifa_index)}, .address = *address};
+}
+
+std::optional<IfAddr> parse_addr(nlmsghdr* answer) {
+  const auto found = parse_any_addr(answer);
+  return found && !is_link_local6(found->address) ? found : std::nullopt;
 }
 
 void describe(Request& request, IfIndex link, const IpNet& address) {
@@ -55,6 +59,15 @@ Result<std::vector<IpNet>> link_addrs(Netlink& nl, IfIndex link) {
     if (a.link == link) mine.push_back(a.address);
   }
   return mine;
+}
+
+Result<std::vector<IfAddr>> link_local_addrs(Netlink& nl, IfIndex link) {
+  Request request(RTM_GETADDR, NLM_F_REQUEST | NLM_F_DUMP);
+  request.fixed(ifaddrmsg{.ifa_family = AF_INET6});
+  return collect<IfAddr>(nl, request, "cannot list addresses", [link](nlmsghdr* answer) {
+    const auto found = parse_any_addr(answer);
+    return found && found->link == link && is_link_local6(found->address) ? found : std::nullopt;
+  });
 }
 
 Result<std::vector<IfAddr>> peer_addrs(Netlink& nl, const Link& veth) {

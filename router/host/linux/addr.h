@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// IP addresses of interfaces. IPv6's link-local ones are the kernel's business, and not listed.
+// IP addresses of interfaces. IPv6's link-local ones are listed only by link_local_addrs().
 #pragma once
 
 #include <string>
@@ -17,8 +17,13 @@ struct IfAddr {
   IpNet address;
 };
 
+inline bool is_link_local6(const IpNet& address) {
+  return address.family() == Family::ipv6 && address.addr().link_local();
+}
+
 Result<std::vector<IfAddr>> list_addrs(Netlink& nl);
 Result<std::vector<IpNet>> link_addrs(Netlink& nl, IfIndex link);
+Result<std::vector<IfAddr>> link_local_addrs(Netlink& nl, IfIndex link);
 // Of the other end of a veth, in whichever namespace it is.
 Result<std::vector<IfAddr>> peer_addrs(Netlink& nl, const Link& veth);
 // IPv4 comes with its subnet's broadcast address. IPv6 can be used at once, without duplicate

@@ -4,6 +4,7 @@
 #include <linux/rtnetlink.h>
 #include <sys/socket.h>
 
+#include "router/host/linux/addr.h"
 #include "router/host/linux/internal/request.h"
 #include "router/host/linux/internal/sys_error.h"
 
@@ -60,6 +61,13 @@ void describe(Request& request, const Route& route) {
   if (route.metric != 0) request.u32(RTA_PRIORITY, route.metric);
 }
 
+Result<bool> create_route(Netlink& nl, Request& request) {
+  const auto done = nl.call(request, "cannot add the route");
+  if (!done && done.error().sys_errno == EEXIST) return false;
+  if (!done) return done.error();
+  return true;
+}
+
 // A host may have many routes in tables of others, so those that are not meant are not collected.
 template <class Meant>
 Result<std::vector<Route>> routes_where(Netlink& nl, Family family, Meant meant) {
@@ -105,6 +113,15 @@ Result<std::vector<Route>> list_routes(Netlink& nl, Family family) {
   return routes_where(nl, family, [](const Route& route) { return route.table == kMainTable; });
 }
 
+Result<std::vector<Route>> link_routes(Netlink& nl, IfIndex link, Family family) {
+  Request request(RTM_GETROUTE, NLM_F_REQUEST | NLM_F_DUMP);
+  request.strict()
+      .fixed(rtmsg{.rtm_family = address_family(family), .rtm_table = RT_TABLE_MAIN})
+      .i32(RTA_OIF, link.value);
+  return collect<Route>(nl, request, "cannot list routes",
+                        [family](nlmsghdr* answer) { return parse_route(answer, family); });
+}
+
 Result<std::vector<Route>> routes_of_protocol(Netlink& nl, std::uint8_t protocol) {
   return select_routes(nl, [&](const Route& route) { return route.protocol == protocol; });
 }
@@ -112,10 +129,21 @@ Result<std::vector<Route>> routes_of_protocol(Netlink& nl, std::uint8_t protocol
 Result<bool> add_route(Netlink& nl, const Route& route) {
   Request request(RTM_NEWROUTE, NLM_F_REQUEST | NLM_F_CREATE | NLM_F_EXCL);
   describe(request, route);
-  const auto done = nl.call(request, "cannot add the route");
-  if (!done && done.error().sys_errno == EEXIST) return false;
-  if (!done) return done.error();
-  return true;
+  return create_route(nl, request);
+}
+
+Result<bool> add_prefix_route(Netlink& nl, IfIndex link, const IpNet& address) {
+  constexpr std::uint32_t kMetric6 = 256;  // IP6_RT_PRIO_ADDRCONF
+  const bool is_ipv4 = address.family() == Family::ipv4;
+  // Every link has a route to the link-local prefix, all with the same metric.
+  Request request(RTM_NEWROUTE,
+                  NLM_F_REQUEST | NLM_F_CREATE | (is_link_local6(address) ? 0 : NLM_F_EXCL));
+  describe(request, {.to = address.subnet(),
+                     .link = link,
+                     .metric = is_ipv4 ? 0 : kMetric6,
+                     .protocol = RTPROT_KERNEL});
+  if (is_ipv4) request.ip(RTA_PREFSRC, address.addr());
+  return create_route(nl, request);
 }
 
 Result<> replace_route(Netlink& nl, const Route& route) {

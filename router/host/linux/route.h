@@ -37,6 +37,8 @@ struct Route {
 };
 
 Result<std::vector<Route>> list_routes(Netlink& nl, Family family);  // of the main table
+// Of the main table. The kernel selects them, which matters on a host with a full BGP table.
+Result<std::vector<Route>> link_routes(Netlink& nl, IfIndex link, Family family);
 // The route that the kernel takes for a packet that arrives on `from_link`. Fails if it would
 // reject the packet.
 Result<Route> look_up_route(Netlink& nl, IfIndex from_link, const IpAddr& from, const IpAddr& to);
@@ -46,6 +48,8 @@ Result<std::vector<Route>> select_routes(Netlink& nl,
 Result<std::vector<Route>> routes_of_protocol(Netlink& nl, std::uint8_t protocol);
 // False: a route to the destination with this metric exists already (with any gateway).
 Result<bool> add_route(Netlink& nl, const Route& route);
+// Adds the route that the kernel creates with `address`, and deletes with it. False: as above.
+Result<bool> add_prefix_route(Netlink& nl, IfIndex link, const IpNet& address);
 // Adds the route, or replaces the one to its destination with its metric.
 Result<> replace_route(Netlink& nl, const Route& route);
 // False: it was not there.

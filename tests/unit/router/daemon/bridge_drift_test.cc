@@ -13,6 +13,8 @@ namespace {
 
 const MacAddr kMac{0x7a9febb60c6e};
 const Cidr kGateway = *Cidr::parse("10.32.0.1/12");
+const IpNet kGateway6 = *IpNet::parse("fd10:32::a20:1/108");
+const IpNet kLinkLocal = *IpNet::parse("fe80::789f:ebff:feb6:c6e/64");
 
 // A host on which all is as it ought to be: bridge, TAP device, one container's end.
 struct Host {
@@ -29,11 +31,20 @@ struct Host {
        .peer_is_elsewhere = true}};
   std::vector<linux_net::IfAddr> addresses{{.link = {4}, .address = kGateway}};
   linux_net::CapturePort capture = linux_net::CapturePort::tap;
+  std::vector<IpNet> desired{kGateway};
 
   BridgeDrift drift() const {
     return compare_bridge(
-        {.name = "weave", .mac = kMac, .mtu = 1410, .capture = capture, .addresses = {kGateway}},
+        {.name = "weave", .mac = kMac, .mtu = 1410, .capture = capture, .addresses = desired},
         links, addresses);
+  }
+  std::vector<IpNet> unrouted(const std::vector<linux_net::Route>& routes = {}) const {
+    return addresses_without_route(desired, links[1], addresses, routes);
+  }
+  void add(const IpNet& address) { addresses.push_back({.link = {4}, .address = address}); }
+  void expose(const IpNet& address) {
+    add(address);
+    desired.push_back(address);
   }
 };
 
@@ -121,6 +132,42 @@ TEST_CASE("bridge drift: a deleted bridge gets all back") {
   CHECK(drift.plumbing);
   CHECK(drift.addresses.size() == 1);
   CHECK(drift.pod_ends.size() == 1);
+}
+
+TEST_CASE("bridge drift: a running bridge with IPv6 needs some link-local address") {
+  Host host;
+  host.links[1].running = true;
+  CHECK(host.drift().texts.empty());
+  host.expose(kGateway6);
+  CHECK(host.drift().addresses == std::vector{kLinkLocal});
+  SUBCASE("the kernel will create it") {
+    host.links[1].running = false;
+  }
+  SUBCASE("it has another one") {
+    host.add(*IpNet::parse("fe80::1/64"));
+  }
+  CHECK(host.drift().texts.empty());
+}
+
+TEST_CASE("bridge drift: each of our subnets needs one route, of its primary address") {
+  Host host;
+  host.links[1].running = true;
+  host.expose(*IpNet::parse("10.32.0.2/12"));
+  host.expose(*IpNet::parse("10.77.0.1/32"));
+  host.add(*IpNet::parse("192.0.2.1/24"));
+  host.add(kLinkLocal);
+  CHECK(host.unrouted() == std::vector<IpNet>{kGateway});
+  host.expose(kGateway6);
+  CHECK(host.unrouted({{.to = IpNet(kGateway).subnet(), .link = {4}, .metric = 500}}) ==
+        std::vector{kLinkLocal, kGateway6});
+}
+
+TEST_CASE("bridge drift: a bridge that is down or in a VRF needs no route in the main table") {
+  Host host;
+  CHECK(host.unrouted().empty());
+  host.links[1].running = true;
+  host.links[1].master = {9};
+  CHECK(host.unrouted().empty());
 }
 
 }  // namespace bridge_drift_test
