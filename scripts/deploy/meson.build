@@ -9,7 +9,7 @@ configure_file(input: 'systemd/weaver.service', output: 'weaver.service', captur
   install_dir: prefix / 'lib' / 'systemd' / 'system')
 install_data('systemd/tmpfiles.conf', rename: 'weft.conf', install_dir: prefix / 'lib' / 'tmpfiles.d')
 install_data('systemd/sysusers.conf', rename: 'weft.conf', install_dir: prefix / 'lib' / 'sysusers.d')
-install_data('systemd/10-weave.conflist', install_dir: example_dir)
+install_data('systemd/10-weave.conflist', 'systemd/network-manager.conf', install_dir: example_dir)
 install_data('monitoring/alerts.yaml', 'monitoring/dashboard.json', install_dir: example_dir)
 meson.add_install_script('systemd/install-options')
 

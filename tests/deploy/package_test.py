@@ -51,6 +51,7 @@ class Package(unittest.TestCase):
             "/usr/lib/cni/weave-ipam", "/usr/lib/netavark/weave",
             "/lib/systemd/system/weaver.service",
             "/usr/lib/sysusers.d/weft.conf", "/usr/lib/tmpfiles.d/weft.conf",
+            "/usr/lib/NetworkManager/conf.d/50-weft.conf",
             "/usr/share/weft/weaver.conf", "/usr/share/man/man8/weaver.8.gz",
             "/usr/share/man/man1/weave.1.gz", "/usr/share/man/man8/weave-cni.8.gz",
             "/usr/share/man/man8/weave-net.8.gz", "/usr/share/man/man5/weaver.conf.5.gz",
