@@ -14,6 +14,7 @@ CONFIG, NETWORK = "/etc/nerdctl/nerdctl.toml", "/etc/cni/net.d/10-weave.conflist
 BEFORE = 'debug = true\ncni_path = "/run/plugins"\n'
 LINK = "/run/plugins/weave-net"
 PODMAN = "/etc/containers/containers.conf.d/50-weave.conf"
+QUADLET = "/etc/containers/systemd/container.d/50-weave.conf"
 
 
 class Host:
@@ -95,13 +96,18 @@ def podman():
         networks = one.run("podman", "network", "ls", "--format", "{{.Name}}")[1].split()
         check("podman 4 has the network, and it is the default", code == 0 and "weave" in networks
               and 'default_network = "weave"' in one.read(PODMAN), out + said)
+        one.run("rm", QUADLET)
+        code, out, said = one.setup(runtime="podman")
+        check("repeating the setup adds the order of Quadlet's units", code == 0
+              and "[Unit]\nAfter=weaver.service\n" in one.read(QUADLET), out + said)
         code, out, said = one.setup(runtime="podman")
         check("podman 4: a second time nothing is written", code == 0 and "wrote" not in out,
               out + said)
         one.setup()
         code, out, said = one.setup("--remove", runtime="podman")
         check("podman 4: --remove leaves the network that nerdctl reads, too", code == 0
-              and one.read(PODMAN) == "" and one.read(NETWORK) != "", out + said)
+              and one.read(PODMAN) == one.read(QUADLET) == "" and one.read(NETWORK) != "",
+              out + said)
         one.setup("--remove")
         check("and the last of both takes it away", one.read(NETWORK) == "")
 

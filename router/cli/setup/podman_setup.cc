@@ -25,6 +25,13 @@ constexpr const char* kOwnNetworkFile = "/etc/containers/networks/podman.json";
 constexpr const char* kOwnNetworkMade =
     "# So is /etc/containers/networks/podman.json, for containers of before.\n";
 
+// Quadlet applies a drop-in in TYPE.d to all units of that type. These types use networks.
+constexpr const char* kQuadletTypes[] = {"build", "container", "kube", "network", "pod"};
+constexpr const char* kQuadletOrder =
+    "# Written by `weave setup podman`, so that containers start after weaver and stop before it.\n"
+    "[Unit]\n"
+    "After=weaver.service\n";
+
 struct PodmanKind {
   std::string version;
   bool by_cni = false;
@@ -103,6 +110,36 @@ Result<void, Failure> remove_podman_network(SetupSteps& steps) {
   return {};
 }
 
+std::string quadlet_drop_in(const std::string& type) {
+  return "/etc/containers/systemd/" + type + ".d/50-weave.conf";
+}
+
+// Units that run already get their new order only when systemd runs Quadlet again.
+void regenerate_quadlet_units(const Context& context, SetupSteps& steps) {
+  if (!std::filesystem::exists("/run/systemd/system") || steps.only_plans("reload systemd")) return;
+  const auto reloaded = run_program("systemctl", {"daemon-reload"});
+  if (reloaded) return steps.did("reloaded systemd");
+  context.err << "weave: Quadlet's units keep their order until the next boot: "
+              << reloaded.error().text << "\n";
+}
+
+Result<void, Failure> order_quadlet_units(const Context& context, SetupSteps& steps) {
+  bool changed = false;
+  for (const char* type : kQuadletTypes) {
+    changed = changed || text_of_file(quadlet_drop_in(type)) != kQuadletOrder;
+    if (auto done = steps.put_file(quadlet_drop_in(type), kQuadletOrder); !done) return done;
+  }
+  if (changed) regenerate_quadlet_units(context, steps);
+  return {};
+}
+
+// An order without a dependency does no harm until the next boot, so systemd is not reloaded.
+Result<void, Failure> remove_quadlet_order(SetupSteps& steps) {
+  for (const char* type : kQuadletTypes)
+    if (auto done = steps.remove_file(quadlet_drop_in(type)); !done) return done;
+  return {};
+}
+
 // Ports are published by another program than ours.
 void look_for_portmap(const Context& context) {
   const bool found = std::any_of(
@@ -136,6 +173,7 @@ ExitCode set_up_podman(const Context& context, bool print) {
     more = *own;
   }
   if (done) done = steps.put_file(kPodmanFile, kDefaultNetwork + more);
+  if (done) done = order_quadlet_units(context, steps);
   if (done && !print) {
     steps.say("Podman containers now join the network by default: podman run --name NAME IMAGE");
     look_for_portmap(context);
@@ -162,6 +200,7 @@ ExitCode remove_podman(const Context& context, bool print) {
   // Podman does not remove its default network.
   auto done = steps.remove_file(kPodmanFile);
   if (done && made_own) done = steps.remove_file(kOwnNetworkFile);
+  if (done) done = remove_quadlet_order(steps);
   const bool is_shared = nerdctl_is_set_up();
   if (done && by_cni && !is_shared) done = remove_cni_network(steps);
   if (done && !by_cni && is_ours) done = remove_podman_network(steps);
