@@ -15,11 +15,22 @@ from .tally import ROOT, Outcome
 
 TIMEOUT_SECONDS = 900
 WHOLE_SECONDS = 7200  # whole builds
+DERIVED_CLASS = re.compile(r"^class (\w+)\(", re.MULTILINE)
 SKIP = re.compile(r"\bskipped ['\"](.*)['\"]$", re.MULTILINE)
 
 
 def names(level):
     return [_name(path) for path in sorted(glob.glob(f"{ROOT}/tests/{level}/*_test.py"))]
+
+
+def class_names(level, wanted):
+    """PROGRAM.CLASS for each derived class of the programs that `wanted` names in that form."""
+    found = []
+    for program in names(level):
+        if any(name.startswith(f"{program}.") for name in wanted):
+            with open(f"{ROOT}/tests/{level}/{program}_test.py", encoding="utf-8") as file:
+                found += [f"{program}.{name}" for name in DERIVED_CLASS.findall(file.read())]
+    return found
 
 
 def jobs(level, bin_dir, wanted=()):

@@ -88,7 +88,12 @@ def fuzzing(seconds: int) -> Part:
 
 def python_tests(level: str, *own: str) -> Part:
     """The unittest programs of a level. `own` limits them to PROGRAM or PROGRAM.CLASS."""
-    return _of_level(level, lambda names: _named(deploy.jobs(level, BIN, own), names))
+    def jobs(names: Sequence[str]) -> list[Job]:
+        whole = own or deploy.names(level)
+        classes = [name for name in names if name.partition(".")[0] in {*whole} - {*names}]
+        return _named(deploy.jobs(level, BIN, [*whole, *classes]), names)
+
+    return _of_level(level, jobs)
 
 
 def kernel_tests(own: Sequence[kernel_guest.Program] = kernel_guest.PROGRAMS) -> Part:

@@ -29,5 +29,5 @@ def _names_of(level: str, wanted: Sequence[str]) -> list[str]:
         # Listing the C++ programs needs a build directory, which the Python programs do not use.
         return names if {*wanted} <= {*names} else names + programs.names(builds.ASAN, level)
     if level in ("deploy", "fresh", "machines"):
-        return deploy.names(level)
+        return deploy.names(level) + deploy.class_names(level, wanted)
     return kernels.known_names() if level == "kernels" else []

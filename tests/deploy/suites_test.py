@@ -19,8 +19,8 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.insert(0, f"{ROOT}/scripts")
 
 from levels import __main__ as command  # noqa: E402  (the path comes first)
-from levels import (builds, deploy, history, kernel_guest, namespaces, record,  # noqa: E402
-                    skips, suites)
+from levels import (builds, deploy, history, kernel_guest, namespaces, parts,  # noqa: E402
+                    record, selection, skips, suites)
 from levels.jobs import Job  # noqa: E402
 from levels.tally import Outcome  # noqa: E402
 
@@ -67,6 +67,17 @@ class Table(unittest.TestCase):
                 text = pathlib.Path(ROOT, f"tests/{level}/{program}_test.py").read_text()
                 for name in re.findall(r"^class (\w+)", text, re.MULTILINE):
                     self.assertIn(f"{program}.{name}", names)
+
+    def test_a_class_is_selected_by_name_and_runs_once(self):
+        for own, names, expected in (
+                ((), ["newest.Runtimes", "archive"], ["archive", "newest.Runtimes"]),
+                ((), ["newest.Runtimes", "newest"], ["newest"]),
+                (("way_in.Debian12",), ["way_in.Debian12", "way_in.Debian13"],
+                 ["way_in.Debian12"])):
+            jobs = parts.python_tests("fresh", *own)(selection.by_level(["fresh"], names))
+            self.assertEqual([job.name for job in jobs], expected)
+        with self.assertRaisesRegex(selection.UnknownName, "newest.Toolchain"):
+            selection.by_level(["fresh"], ["newest.Misspelled"])
 
     def test_every_cluster_test_runs_somewhere(self):
         self.assertEqual({number for name in self.names("cluster") for number in name.split()},

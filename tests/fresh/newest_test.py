@@ -2,8 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Weft builds with Debian testing's toolchain, and works with its Docker, Compose and Podman.
 
-WEFT_BIN names the programs for the runtime tests. To run one class:
-`tests/fresh/newest_test.py Runtimes`."""
+WEFT_BIN names the programs for the runtime tests."""
 import concurrent.futures
 import os
 import re
