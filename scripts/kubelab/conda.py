@@ -28,6 +28,10 @@ def actionlint(cache: str) -> str:
     return _fetch(f"{cache}/actionlint", ["actionlint"], "Debian has none") + "/actionlint"
 
 
+def nomad(cache: str, version: str) -> str:
+    return _fetch(f"{cache}/nomad-{version}", [f"nomad={version}"], "Debian has none") + "/nomad"
+
+
 def _fetch(directory: str, packages: list[str], otherwise: str) -> str:
     if not os.path.exists(f"{directory}/bin"):
         if shutil.which("micromamba") is None:

@@ -16,14 +16,13 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.insert(0, f"{ROOT}/scripts")
 
 import roots  # noqa: E402  (the path comes first)
-from netlab import batching, crashes, netns, underlay  # noqa: E402
+from booted import NAME, Booted  # noqa: E402
+from netlab import batching, netns, underlay  # noqa: E402
 
 BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
 RELEASED = os.environ.get("WEFT_RELEASED_DEB")
 BASE = ["systemd", "systemd-sysv", "dbus", "iproute2", "iputils-ping", "procps"]
-SECONDS = 60
 APT = "apt-get -y -qq --allow-downgrades -o Dpkg::Use-Pty=0"
-NAME = "wf-booted"
 
 
 def package():
@@ -37,71 +36,6 @@ def needed_by(deb):
                           capture_output=True, text=True).stdout
     # Of alternatives, Debian 12 has the last.
     return re.findall(r"[:,] (?:[^,\n]*\| )?([a-z0-9][a-z0-9.+-]+)", said)
-
-
-class Booted:
-    """systemd as process 1 of a container with a network of its own."""
-
-    def __init__(self, root, ns=None):
-        self.root = root
-        self.ns = ns
-
-    def __enter__(self):
-        self._nspawn = subprocess.Popen(
-            ["setpriv", "--pdeathsig", "TERM", "systemd-nspawn", "--quiet", "--boot",
-             f"--directory={self.root}", f"--machine={self.ns or NAME}",
-             f"--network-namespace-path={netns.path(self.ns)}" if self.ns else "--private-network",
-             "--register=no", "--keep-unit", "--console=pipe", "--bind=/dev/net/tun",
-             "--system-call-filter=bpf", "--capability=CAP_NET_ADMIN"],
-            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        try:
-            self._init = self.until(self._child, "a process 1")
-            self.until(lambda: self.sh("systemctl is-system-running", check=False).strip()
-                       in ("running", "degraded"), "systemd")
-        except BaseException:
-            self._stop()
-            raise
-        return self
-
-    def __exit__(self, *_):
-        try:
-            crashes.require_none_in_journal(self.sh("journalctl --no-pager -u weaver"))
-        finally:
-            self._stop()
-
-    def _stop(self):
-        self._nspawn.terminate()
-        try:
-            self._nspawn.wait(SECONDS)
-        except subprocess.TimeoutExpired:
-            self._nspawn.kill()
-            self._nspawn.wait()
-
-    def _child(self):
-        with open(f"/proc/{self._nspawn.pid}/task/{self._nspawn.pid}/children",
-                  encoding="ascii") as file:
-            pid = file.read().strip()
-        # Before that it would be this machine that commands are run on.
-        return pid if pid and os.stat(f"/proc/{pid}/root").st_ino != os.stat("/").st_ino else None
-
-    def until(self, holds, what):
-        end = time.monotonic() + SECONDS
-        while not (result := holds()):
-            if time.monotonic() > end or self._nspawn.poll() is not None:
-                raise AssertionError(f"there was no {what}")
-            time.sleep(0.2)
-        return result
-
-    def sh(self, script, check=True):
-        done = subprocess.run(
-            ["nsenter", "-t", self._init, "-m", "-p", "-n", "-u", "-i", "-C",
-             f"--root=/proc/{self._init}/root", "--wdns=/root", "env", "-i", "HOME=/root",
-             "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND=noninteractive",
-             "sh", "-euc", script], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, text=True, errors="replace", check=False)
-        if check and done.returncode != 0:
-            raise AssertionError(f"{script}: exit {done.returncode}\n{done.stdout}")
-        return done.stdout
 
 
 class Package(unittest.TestCase):
@@ -194,6 +128,20 @@ class Package(unittest.TestCase):
                                 "! weave launch")
             self.assertIn(f"/no/{name}", said)
         self.assertNotIn("/no/first", said)
+
+
+class NetworkManager(unittest.TestCase):
+    def test_a_running_one_is_told_to_leave_the_devices_alone(self):
+        deb = package()
+        base = roots.debian("bookworm", [*BASE, *needed_by(deb), "network-manager"])
+        with roots.layer(base, proc=False) as root, Booted(root) as host:
+            shutil.copy(deb, f"{root}/root/weft.deb")
+            host.sh(f"{APT} install ./weft.deb; weave init; weave setup;"
+                    "ip link add other up type bridge; ip address add 192.0.2.1/24 dev other")
+            host.until(lambda: "other:connected" in host.sh("nmcli -g DEVICE,STATE device"),
+                       "adoption of another bridge")
+            self.assertLessEqual({"weave:unmanaged", "vethwe-tap:unmanaged"},
+                                 {*host.sh("nmcli -g DEVICE,STATE device").split()})
 
 
 class Mesh(unittest.TestCase):
