@@ -18,7 +18,8 @@ from levels import builds, namespaces, programs
 REPORTED_PACKAGES = ("g++", "libboost-dev", "meson", "python3", "docker.io", "docker-compose",
                      "podman", "netavark")
 # The test `podman` is missing because it needs the CNI backend, which Podman 5 dropped.
-RUNTIME_TESTS = ("docker", "docker_dns", "docker_firewalls", "docker_state", "netavark",
+RUNTIME_TESTS = ("docker", "docker_boundary", "docker_dns", "docker_firewalls", "docker_networks",
+                 "docker_state", "netavark",
                  "access_runtimes.runtimes", "access_runtimes.real_causes", "fence.docker_block",
                  "fence.forced_reset", "routes_others.docker", "tutorial")
 AT_ONCE = 2
