@@ -229,7 +229,6 @@ def _replace(world: World, one: Line) -> None:
           "revoke advises a replacement only if a rule or route names the host")
     _need("docker" not in world.hosts[one.words[0]].software, "it runs Docker")
     _need(not any(other.value("by") for other in world.done), "there is a second administrator")
-    host = world.hosts[one.words[0]]
 
 
 def _tag(world: World, one: Line) -> None:
