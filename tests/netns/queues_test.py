@@ -21,6 +21,7 @@ from without_bpf import start_without_bpf
 
 HOSTS = ("h1", "h2", "h3")
 WAITS = 'weft_worker_actions_total.*"waits"'
+SO_RCVBUFFORCE = 33
 BULK_SIZE, QUIET_SIZE = 1200, 600
 
 
@@ -264,6 +265,28 @@ def many_floods():
     _flooded_uplink(16, 1_500_000)
 
 
+def bursts_beside_an_upload():
+    with running("--hosts", "2", "--password", "x", "--", "--workers=4"):
+        await_swift()
+        on_host("h1", *"tc qdisc add dev eth0 root tbf rate 50mbit burst 32kb limit 10mb".split())
+        netns.select_cubic(state().pod("p1")["netns"])
+        address, upload = pod_address("p2"), Transfer("p1", "p2", 60_000_000)
+        with flow(address, 9001) as sender, new_socket("p2", socket.SOCK_DGRAM) as receiver:
+            receiver.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 20_000_000)
+            receiver.bind(("", 9001))
+            receiver.settimeout(2)
+            for _ in range(6):
+                time.sleep(1)
+                for _ in range(420):
+                    sender.sendto(bytes(1316), (address, 9001))
+            arrived = 0
+            with contextlib.suppress(TimeoutError):
+                while receiver.recv(2000):
+                    arrived += 1
+        check("six bursts of 550 kB arrive whole", arrived == 6 * 420, arrived)
+        check("the upload arrives too", upload.finish(60))
+
+
 @contextlib.contextmanager
 def overloading(pod):
     """Sends about 5 Mbit/s of UDP, which is a light flow."""
@@ -321,4 +344,5 @@ def slow_destination_on_shared_port():
 
 
 main(light_and_heavy, full_tap_queue, unequal_hosts, most_workers, older_hosts, slow_uplink,
-     flooded_uplink, many_floods, slow_destination, slow_destination_on_shared_port)
+     flooded_uplink, many_floods, bursts_beside_an_upload, slow_destination,
+     slow_destination_on_shared_port)

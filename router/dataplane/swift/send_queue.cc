@@ -21,8 +21,12 @@ std::int64_t queued_bytes(int fd) {
 }  // namespace
 
 SendQueue::SendQueue(int fd, SendQueueGroup& group, SendQueueLimit::Flows flows)
-    : fd_(fd), group_(group), limit_(group.burst_budget, flows) {
-  if (fd >= 0) group.sockets.push_back(fd);
+    : fd_(fd),
+      counted_sockets_(flows == SendQueueLimit::Flows::light ? group.light_sockets : group.sockets),
+      limit_(group.burst_budget, flows) {
+  if (fd < 0) return;
+  group.sockets.push_back(fd);
+  if (flows == SendQueueLimit::Flows::light) group.light_sockets.push_back(fd);
   restart_numbering();
 }
 
@@ -31,7 +35,7 @@ SendQueueLimit::Verdict SendQueue::admit(TimePoint now, const SendQueueLimit::Ba
   const std::int64_t queued = queued_bytes(fd_);
   if (limit_.needs_other_sockets(now, queued)) {
     SendQueueLimit::Count count{.at = now, .own = queued};
-    for (const int other : group_.sockets)
+    for (const int other : counted_sockets_)
       if (other != fd_) count.others += queued_bytes(other);
     limit_.set_count(count);
   }

@@ -14,7 +14,7 @@ namespace weft::swift {
 struct SendQueueGroup {
   BurstBudget burst_budget;
   // Complete before the first thread starts, and open until the last one has stopped.
-  std::vector<int> sockets;
+  std::vector<int> sockets, light_sockets;
 };
 
 class SendQueue {
@@ -31,7 +31,8 @@ class SendQueue {
 
  private:
   int fd_;
-  const SendQueueGroup& group_;
+  // Light flows do not count the queues of heavy ones, or an upload would leave no room for bursts.
+  const std::vector<int>& counted_sockets_;
   SendQueueLimit limit_;
 };
 
