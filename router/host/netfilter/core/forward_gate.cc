@@ -108,11 +108,45 @@ bool has_one_caller(const Gate& gate, const std::string& chain) {
   return callers == 1;
 }
 
+bool logs(const IptablesRule& rule) {
+  return rule.option("-j") == "LOG" || rule.option("-j") == "NFLOG";
+}
+
+// The rules that log directly before a drop belong to it.
+std::size_t start_of_drop(const IptablesTable& filter, const std::string& chain, std::size_t drop) {
+  std::size_t index = 0, start = 0;
+  for (const IptablesRule& rule : filter.rules) {
+    if (rule.chain == chain && ++index <= drop && !logs(rule)) start = index;
+  }
+  return start;
+}
+
+// An operator who allows some traffic within the mesh means the final drop for the rest of it.
+bool has_allow_list_for_mesh(const IptablesTable& filter, const Gate& gate,
+                             const std::string& bridge) {
+  std::set<std::string> chains{std::string(kDockerUserChain)};
+  for (std::size_t known = 0; known != chains.size();) {
+    known = chains.size();
+    for (const auto& [name, rules] : gate.rules) {
+      for (const GateRule& rule : rules)
+        if (chains.contains(name)) chains.insert(rule.jumps_to);
+    }
+  }
+  const std::string within = " -i " + bridge + " -o " + bridge + " ";
+  const std::set<std::string> dropping = dropping_chains(gate);
+  return std::ranges::any_of(filter.rules, [&](const IptablesRule& rule) {
+    if (!chains.contains(rule.chain)) return false;
+    const std::string words = " " + rule.joined();
+    if (words.find(within) == std::string::npos || words.find("! -i ") != std::string::npos)
+      return false;
+    const GateRule parsed = iptables_rule(rule, filter);
+    return !is_ours(parsed) && !parsed.drops && !dropping.contains(parsed.jumps_to) && !logs(rule);
+  });
+}
+
 bool only_logs_and_drops(const IptablesTable& filter, const std::string& chain) {
   return std::ranges::all_of(filter.rules, [&](const IptablesRule& rule) {
-    const std::string_view target = rule.option("-j");
-    return rule.chain != chain || target == "LOG" || target == "NFLOG" ||
-           drops_all(iptables_rule(rule, filter), {});
+    return rule.chain != chain || logs(rule) || drops_all(iptables_rule(rule, filter), {});
   });
 }
 
@@ -128,7 +162,7 @@ std::map<std::string, std::size_t> final_drops(const IptablesTable& filter, cons
     for (std::size_t i = 0; i < rules.size() && !out.contains(chain); ++i) {
       if (!drops_all(rules[i], dropping)) continue;
       if (rules[i].drops || only_logs_and_drops(filter, rules[i].jumps_to)) {
-        out[chain] = i;
+        out[chain] = start_of_drop(filter, chain, i);
       } else if (is_plain_word(rules[i].jumps_to) && has_one_caller(gate, rules[i].jumps_to)) {
         chains.push_back(rules[i].jumps_to);
       }
@@ -216,7 +250,8 @@ std::string render_mesh_exemption(const IptablesTable& filter, std::string_view 
   const std::string exemption = "-i " + name + " -o " + name + " -m comment --comment \"" +
                                 std::string(kOurComment) + name + "\" -j RETURN";
   std::map<std::string, std::size_t> drops, read, kept;  // by chain
-  if (!bridge.empty()) drops = final_drops(filter, *gate);
+  if (!bridge.empty() && !has_allow_list_for_mesh(filter, *gate, name))
+    drops = final_drops(filter, *gate);
   // Deletions come first, because one by text would also match a rule that was just inserted.
   std::string deletions, insertions;
   bool is_right = true;

@@ -91,6 +91,24 @@ TEST_CASE("forward gate: the mesh escapes only the final drop of DOCKER-USER") {
   CHECK(exempt(ours + all, "") == exemption("-D DOCKER-USER"));
 }
 
+TEST_CASE("forward gate: an allow list for traffic within the mesh gets no exemption") {
+  const auto after = [](const std::string& rule) {
+    return exempt("-A DOCKER-USER " + rule + "\n-A DOCKER-USER -j DROP\n");
+  };
+  CHECK(after("-i weave -o weave -p tcp --dport 443 -j RETURN").empty());
+  CHECK(after("-i weave -o weave -j list\n-A list -p tcp -j ACCEPT").empty());
+  CHECK(after("-j list\n-A list -d 10.32.0.9 -i weave -o weave -j ACCEPT").empty());
+  for (const char* other : {"! -i weave -o weave -p tcp -j RETURN", "-i weave ! -o weave -j RETURN",
+                            "-i weave -o weave -p udp -j DROP"})
+    CHECK(after(other) == exemption("-I DOCKER-USER 2"));
+}
+
+TEST_CASE("forward gate: traffic within the mesh is not logged as dropped") {
+  const std::string end = "-A DOCKER-USER -j LOG\n-A DOCKER-USER -j DROP\n";
+  CHECK(exempt("-A DOCKER-USER -p udp -j DROP\n" + end) == exemption("-I DOCKER-USER 2"));
+  CHECK(exempt(std::string("-A DOCKER-USER") + kExemption + end).empty());
+}
+
 TEST_CASE("forward gate: an exemption undoes no explicit drop in a chain behind DOCKER-USER") {
   const std::string some = "-A DOCKER-USER -d 10.32.0.9 -j list\n",
                     all = "-A DOCKER-USER -j list\n";
