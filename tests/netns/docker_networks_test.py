@@ -63,8 +63,12 @@ def static_addresses():
                  "tcp dport 8081 dnat to 10.32.7.8:80; }; }'")
         host.run("sh", "-c", "nsenter -n -t $(docker inspect -f '{{.State.Pid}}' two) "
                              "sysctl -w net.ipv4.conf.all.rp_filter=1")
+        web_server(host, "vpn", "--network", "weave", "--ip", "10.32.7.10", "-p", "8083:80",
+                   "--cap-add", "NET_ADMIN")
+        host.docker("exec", "vpn", "busybox", "ip", "route", "add", "blackhole", "0.0.0.0/1")
         time.sleep(1)
-        check("also with a second, internal network", sees_client(host, "proxy", 8080))
+        check("a container that diverts its default route keeps its port", answers(8083))
+        check("it sees its client with a second, internal network", sees_client(host, "proxy", 8080))
         check("a DNAT rule reaches a container whose default route is elsewhere", answers(8081))
         if version(host) >= (28, 0):
             web_server(host, "first", "--network", "front", "-p", "8082:80",

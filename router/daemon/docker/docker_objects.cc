@@ -27,6 +27,7 @@ DockerJson parse_lean(std::string_view text) {
       "Aliases", "Config", "DNSNames", "Domainname", "Driver", "Gateway", "GlobalIPv6Address",
       "Hostname", "IPAM", "IPAMConfig", "IPAddress", "IPRange", "IPv4Address", "Id", "Internal",
       "Labels", "MacAddress", "Name", "NetworkSettings", "Networks", "Options", "Pid", "SandboxKey",
+      "CapAdd", "HostConfig", "Privileged",
       "State", "Subnet", "com.docker.network.bridge.gateway_mode_ipv4",
       "com.docker.network.bridge.name", "com.docker.network.bridge.trusted_host_interfaces"};
   // clang-format on
@@ -66,6 +67,15 @@ std::optional<Ipv4Addr> running_address(const DockerJson& network, const IpRange
 
 std::optional<Ipv4Addr> fixed_address(const DockerJson& network, const IpRange& range) {
   return address_in(docker_part(docker_part(network, "IPAMConfig"), "IPv4Address"), range);
+}
+
+bool has_net_admin(const DockerJson& host_config) {
+  const DockerJson& added = docker_part(host_config, "CapAdd");
+  return docker_part(host_config, "Privileged") == true ||
+         std::any_of(added.begin(), added.end(), [](const DockerJson& capability) {
+           const std::string name = dns::lower_case(docker_text(capability));
+           return name == "all" || name.ends_with("net_admin");
+         });
 }
 
 // On all networks: its hostname, and PROJECT-SERVICE for Compose, whose service names other
@@ -235,6 +245,7 @@ std::optional<DockerContainer> parse_container(std::string_view json_text, const
   const std::string name = docker_text(docker_part(container, "Name"));
   DockerContainer out{
       .name = name.substr(name.starts_with('/') ? 1 : 0), .addresses = {}, .names = {}};
+  out.may_change_routes = has_net_admin(docker_part(container, "HostConfig"));
   out.service = docker_text(
       docker_part(docker_part(docker_part(container, "Config"), "Labels"), kComposeService));
   for (const auto& [key, network] :

@@ -44,6 +44,7 @@ struct DockerContainer {
   std::size_t network_count = 0;
   std::string service{};  // of Compose. After `docker compose run` it is not among its DNS names
   NetworkNames network_names{};  // also while it is stopped
+  bool may_change_routes = false;
 };
 
 struct DockerNet {

@@ -171,6 +171,8 @@ void DockerService::on_container(const std::string& id, const DockerContainer& c
 // A stopped container keeps its entry, which is then in force for its first client.
 void DockerService::note_static(const std::string& id, const DockerContainer& container,
                                 std::set<Ipv4Addr> addresses) {
+  // A VPN client would send its replies to an unmasqueraded address into its tunnel.
+  if (container.may_change_routes) addresses.clear();
   if (!addresses.empty() && container.network_count > 1) {
     const std::vector<linux_net::Route> inside = routes_inside(container);
     if (inside.empty()) return;
