@@ -114,7 +114,7 @@ void close_to_other_interfaces(const std::string& bridge, const AddressMapping& 
   auto nft = net::Nft::open();
   for (const Family family : kFamilies) {
     if (!nft || !mapping.has(family)) continue;
-    net::ForwardRules rules{.family = family, .bridge = bridge};
+    net::ForwardRules rules{.family = family, .bridge = bridge, .counts_drops = false};
     for (const Exposed& one : exposed)
       rules.addresses.push_back(mapping.in(family, one.address));
     static_cast<void>(nft->apply(net::render_inbound_filter(rules)));
