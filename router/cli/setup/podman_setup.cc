@@ -140,6 +140,18 @@ Result<void, Failure> remove_quadlet_order(SetupSteps& steps) {
   return {};
 }
 
+// Quadlet came with Podman 4.4, but reads the drop-ins for all units of a type only since 5.2.
+void warn_of_older_quadlet(const Context& context, const std::string& version) {
+  const auto parts = split(version, '.');
+  if (parts.size() < 2) return;
+  const std::uint64_t number =
+      parse_u64(parts[0]).value_or(0) * 100 + parse_u64(parts[1]).value_or(0);
+  if (number < 404 || number >= 502) return;
+  context.err
+      << "weave: Podman " << version
+      << " ignores Weft's Quadlet drop-ins; add After=weaver.service to each Quadlet unit\n";
+}
+
 // Ports are published by another program than ours.
 void look_for_portmap(const Context& context) {
   const bool found = std::any_of(
@@ -177,6 +189,7 @@ ExitCode set_up_podman(const Context& context, bool print) {
   if (done && !print) {
     steps.say("Podman containers now join the network by default: podman run --name NAME IMAGE");
     look_for_portmap(context);
+    warn_of_older_quadlet(context, found->version);
   }
   return steps.end(done);
 }
