@@ -12,8 +12,12 @@ _DISCARD_PORT, _BURST = 9, 200
 
 
 def packet_threads(weaver: int) -> list[int]:
-    return [int(task.name) for task in Path(f"/proc/{weaver}/task").iterdir()
-            if (task / "comm").read_text() == "swift\n"]
+    found = []
+    for task in Path(f"/proc/{weaver}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # a helper has ended
+            if (task / "comm").read_text() == "swift\n":
+                found.append(int(task.name))
+    return found
 
 
 def find_weaver(ns: str) -> int:
