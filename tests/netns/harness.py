@@ -279,7 +279,8 @@ def _schedstat(host, column):
     """For each of weaver's threads."""
     pid = state().host(host).record["weaver"]
     for task in os.listdir(f"/proc/{pid}/task"):
-        with open(f"/proc/{pid}/task/{task}/schedstat") as file:
+        with (contextlib.suppress(FileNotFoundError, ProcessLookupError),  # a helper has ended
+              open(f"/proc/{pid}/task/{task}/schedstat") as file):
             yield int(file.read().split()[column])
 
 
