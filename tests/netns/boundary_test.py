@@ -161,6 +161,15 @@ def explicit_drops_in_docker_user():
         check("a reset removes it", "weft" not in iptables("-S"))
 
 
+def allow_list_for_the_mesh():
+    with two_hosts():
+        add_allow_list()
+        holds("the mesh escapes the final drop", {("container", "remote"): OPEN})
+        restart("h1", "--", *FLAGS, "--self-test=false")
+        holds("without the self-test, the list applies to it", {("container", "remote"): CLOSED})
+        check("and has no rule of weaver's", "weft" not in iptables("-S DOCKER-USER"))
+
+
 def client_seen_at_published_port(address):
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     with netns.inside(ns("p1"), lambda: socket.create_server(("", PORT), family=family)) as server:
@@ -240,5 +249,5 @@ def saved_rules_and_rollback():
 
 
 main(from_none, from_subnets, from_any, from_any_and_a_subnet, network_created_without_weaver,
-     counters_and_advice, explicit_drops_in_docker_user, unmasqueraded_network,
-     cluster_ips_of_the_host_itself, saved_rules_and_rollback)
+     counters_and_advice, explicit_drops_in_docker_user, allow_list_for_the_mesh,
+     unmasqueraded_network, cluster_ips_of_the_host_itself, saved_rules_and_rollback)

@@ -30,6 +30,13 @@ class StateWriter;
 // The MTU of Weave's bridge unless its WEAVE_MTU says otherwise.
 inline constexpr int kWeaveMtu = 1376;
 
+// The self-test is turned off for a firewall that admits only some traffic within the mesh on
+// purpose, so such a firewall must not be opened.
+inline netfilter::DockerUser docker_user_of(const Options& options) {
+  return options.self_test ? netfilter::DockerUser::exempts_mesh
+                           : netfilter::DockerUser::filters_mesh;
+}
+
 class HostNetwork {
  public:
   // If `on_subnets_change` fails, so do expose() and hide().

@@ -220,10 +220,11 @@ Finding HostNetwork::restore_guards() {
 host_watch::HostWatcher::SlowRestore HostNetwork::look_at_other_filters() {
   // Weave's policies protect pods until weave-npc has its own in force and removes Weave's.
   const auto part = options_.expect_npc ? netfilter::WeavePart::others : netfilter::WeavePart::all;
-  return [this, bridge = options_.bridge, part, first = std::make_shared<bool>(true)] {
+  return [this, bridge = options_.bridge, part, docker_user = docker_user_of(options_),
+          first = std::make_shared<bool>(true)] {
     const auto removed = std::exchange(*first, false) ? netfilter::remove_weave(bridge, part)
                                                       : netfilter::WeaveRemoved();
-    return [this, removed, forwarding = netfilter::accept_forwarding(bridge)] {
+    return [this, removed, forwarding = netfilter::accept_forwarding(bridge, docker_user)] {
       log_removal(removed);
       on_forwarding(forwarding);
       return Finding{};

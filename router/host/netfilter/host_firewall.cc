@@ -221,13 +221,13 @@ WeaveRemoved remove_weave(std::string_view bridge, WeavePart part) {
   return out;
 }
 
-Forwarding accept_forwarding(std::string_view bridge) {
+Forwarding accept_forwarding(std::string_view bridge, DockerUser docker_user) {
   if (os::has_root_helper()) return ask_accept_forwarding();
   Forwarding out;
   for (const Iptables& iptables : iptables_of_both_families()) {
     auto gate = read_gate(iptables, out.problems);
     if (!gate) continue;
-    keep_mesh_exemption(*gate, bridge, out);
+    keep_mesh_exemption(*gate, docker_user == DockerUser::exempts_mesh ? bridge : "", out);
     const GateVerdict verdict = judge(gate->gate, bridge);
     settle(iptables.name() + " FORWARD", verdict, carry_out(*gate, verdict, bridge), out);
   }

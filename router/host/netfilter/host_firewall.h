@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,8 +35,11 @@ struct Forwarding {
   std::vector<std::string> changed;  // those where it was missing or misplaced
   std::vector<std::string> problems;
 };
+// Whether traffic within the bridge escapes a final drop in Docker's chain DOCKER-USER.
+enum class DockerUser : std::uint8_t { exempts_mesh, filters_mesh };
 // Inserts the pairs where they are needed, and removes them where they no longer are.
-Forwarding accept_forwarding(std::string_view bridge);
+Forwarding accept_forwarding(std::string_view bridge,
+                             DockerUser docker_user = DockerUser::exempts_mesh);
 // Removes all pairs. Returns the failures; an absent pair is a success.
 std::vector<std::string> withdraw_forwarding();
 

@@ -59,8 +59,8 @@ Forwarding ask_accept_forwarding() {
   return out;
 }
 
-os::RootMessage serve_accept_forwarding(std::string_view bridge) {
-  Forwarding now = accept_forwarding(bridge);
+os::RootMessage serve_accept_forwarding(std::string_view bridge, DockerUser docker_user) {
+  Forwarding now = accept_forwarding(bridge, docker_user);
   return pack_lists({&now.accepted_in, &now.changed, &now.problems});
 }
 

@@ -12,6 +12,6 @@ WeaveRemoved ask_remove_weave(WeavePart part);
 os::RootMessage serve_remove_weave(std::string_view bridge, const os::RootMessage& request);
 
 Forwarding ask_accept_forwarding();
-os::RootMessage serve_accept_forwarding(std::string_view bridge);
+os::RootMessage serve_accept_forwarding(std::string_view bridge, DockerUser docker_user);
 
 }  // namespace weft::netfilter
