@@ -29,6 +29,24 @@
 namespace weft::daemon {
 namespace {
 
+// An operator may want containers to stay inside, but then does not make the host a gateway.
+Condition outbound_dropped(const std::string& iptables, const std::string& bridge,
+                           const std::vector<routes::Decision>& decisions) {
+  const Family family = iptables.starts_with("ip6") ? Family::ipv6 : Family::ipv4;
+  const bool is_gateway = std::ranges::any_of(decisions, [family](const routes::Decision& route) {
+    return route.state == routes::State::gateway && route.wanted.prefix.family() == family;
+  });
+  Condition out =
+      Condition::advice("docker-user-drops"_code,
+                        "the chain DOCKER-USER drops containers' connections to other networks" +
+                            std::string(is_gateway ? ", so this host's routes do not work" : "") +
+                            "; to allow them all, run: " + iptables + " -I DOCKER-USER -i " +
+                            bridge + " ! -o " + bridge + " -j RETURN",
+                        iptables);
+  if (is_gateway) out.severity = Severity::problem;
+  return out;
+}
+
 void name_strays(const peer::Peer& peer, const DockerService& docker,
                  std::vector<ipam::StrayStatus>& strays) {
   if (strays.empty()) return;
@@ -129,6 +147,8 @@ void Daemon::add_own_conditions(Conditions& out) const {
                                   "keeps trying, and notices a new token in join-file"));
   }
   network_.add_conditions(out);
+  for (const std::string& iptables : network_.forwarding().dropping_outbound)
+    out.push_back(outbound_dropped(iptables, options_.bridge, routes_->decisions()));
   if (self_test_) append(out, self_test_->conditions());
   append(out, overflows_.conditions(loop_.now()));
   for (const std::string& overlap : range_overlaps_)

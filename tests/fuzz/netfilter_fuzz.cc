@@ -44,6 +44,7 @@ extern "C" int fuzz_netfilter(const std::uint8_t* data, std::size_t size) {
     for (const IptablesTable& table : *tables) {
       if (auto gate = iptables_gate(table)) check_gate(*gate);
       static_cast<void>(render_mesh_exemption(table, "weave"));
+      static_cast<void>(drops_outbound(table, "weave", {IpNet::all(Family::ipv4)}));
     }
   }
   static_cast<void>(plan_weave_set_removal(text));

@@ -170,6 +170,26 @@ def allow_list_for_the_mesh():
         check("and has no rule of weaver's", "weft" not in iptables("-S DOCKER-USER"))
 
 
+def gateway_behind_an_allow_list():
+    def check_status():
+        return weave("h1", "status", "--check").returncode
+
+    def remedies():
+        return re.findall(r"DOCKER-USER drops.*run: (.*)", status("h1"))
+
+    with two_hosts():
+        connect("outside")
+        add_allow_list()
+        wait_for("each family gets advice", 15, lambda: len(remedies()) == 2)
+        check("which is no problem", check_status() == 0)
+        add("192.168.7.0/24", "via", "h1")
+        holds("containers cannot leave", {("container", "outside"): CLOSED})
+        check("on a gateway, that is a problem", check_status() == 3)
+        sh("h1", " && ".join(remedies()))
+        holds("the printed commands repair it", {("container", "outside"): OPEN})
+        wait_for("and end the condition", 15, lambda: not remedies() and check_status() == 0)
+
+
 def client_seen_at_published_port(address):
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     with netns.inside(ns("p1"), lambda: socket.create_server(("", PORT), family=family)) as server:
@@ -250,4 +270,5 @@ def saved_rules_and_rollback():
 
 main(from_none, from_subnets, from_any, from_any_and_a_subnet, network_created_without_weaver,
      counters_and_advice, explicit_drops_in_docker_user, allow_list_for_the_mesh,
-     unmasqueraded_network, cluster_ips_of_the_host_itself, saved_rules_and_rollback)
+     gateway_behind_an_allow_list, unmasqueraded_network, cluster_ips_of_the_host_itself,
+     saved_rules_and_rollback)

@@ -6,6 +6,7 @@
 
 #include "base/os/root_helper.h"
 #include "base/text.h"
+#include "router/host/linux/addr.h"
 #include "router/host/linux/link.h"
 #include "router/host/linux/nft.h"
 #include "router/host/linux/ovs_datapath.h"
@@ -187,6 +188,24 @@ void keep_mesh_exemption(const IptablesGate& gate, std::string_view bridge, Forw
   out.changed.push_back(name);
 }
 
+std::vector<IpNet> addresses_of(std::string_view bridge, Family family) {
+  auto nl = linux_net::Netlink::open();
+  if (!nl) return {};
+  const auto link = linux_net::find_link(*nl, bridge);
+  if (!link) return {};
+  auto found = linux_net::link_addrs(*nl, link->index);
+  if (!found) return {};
+  std::erase_if(*found, [family](const IpNet& address) { return address.family() != family; });
+  return std::move(*found);
+}
+
+// Nothing leaves the mesh by a bridge without an address.
+void check_outbound(const IptablesGate& gate, std::string_view bridge, Forwarding& out) {
+  const std::vector<IpNet> addresses = addresses_of(bridge, gate.iptables.family());
+  if (!addresses.empty() && drops_outbound(gate.filter, bridge, addresses))
+    out.dropping_outbound.push_back(gate.iptables.name());
+}
+
 // Some owners let nobody else change their table: then their own rules must let pods out.
 void settle(linux_net::Nft& nft, const NftGate& gate, const GateVerdict& verdict,
             std::string_view bridge, Forwarding& out) {
@@ -227,7 +246,9 @@ Forwarding accept_forwarding(std::string_view bridge, DockerUser docker_user) {
   for (const Iptables& iptables : iptables_of_both_families()) {
     auto gate = read_gate(iptables, out.problems);
     if (!gate) continue;
-    keep_mesh_exemption(*gate, docker_user == DockerUser::exempts_mesh ? bridge : "", out);
+    const bool exempts = docker_user == DockerUser::exempts_mesh;
+    keep_mesh_exemption(*gate, exempts ? bridge : "", out);
+    if (exempts) check_outbound(*gate, bridge, out);
     const GateVerdict verdict = judge(gate->gate, bridge);
     settle(iptables.name() + " FORWARD", verdict, carry_out(*gate, verdict, bridge), out);
   }

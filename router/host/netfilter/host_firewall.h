@@ -34,6 +34,8 @@ struct Forwarding {
   std::vector<std::string> accepted_in;
   std::vector<std::string> changed;  // those where it was missing or misplaced
   std::vector<std::string> problems;
+  // The programs, such as "ip6tables-nft", whose DOCKER-USER drops what leaves the mesh here.
+  std::vector<std::string> dropping_outbound{};
 };
 // Whether traffic within the bridge escapes a final drop in Docker's chain DOCKER-USER.
 enum class DockerUser : std::uint8_t { exempts_mesh, filters_mesh };

@@ -21,6 +21,7 @@ class Iptables {
 
   // "iptables-legacy", "iptables-nft", "iptables"; or "ip6tables" likewise.
   const std::string& name() const { return name_; }
+  Family family() const { return family_; }
   // Output of iptables-save, for one table or for all. A legacy table that does not exist yet gives
   // an empty text, and the query does not create it.
   Result<std::string> save(std::string_view table = {}) const;

@@ -55,13 +55,13 @@ Forwarding ask_accept_forwarding() {
   const os::RootMessage reply = os::ask_root(os::RootRequest::accept_forwarding);
   if (reply.code != 0) return {.problems = {kHelperRefused}};
   Forwarding out;
-  unpack_lists(reply, {&out.accepted_in, &out.changed, &out.problems});
+  unpack_lists(reply, {&out.accepted_in, &out.changed, &out.problems, &out.dropping_outbound});
   return out;
 }
 
 os::RootMessage serve_accept_forwarding(std::string_view bridge, DockerUser docker_user) {
   Forwarding now = accept_forwarding(bridge, docker_user);
-  return pack_lists({&now.accepted_in, &now.changed, &now.problems});
+  return pack_lists({&now.accepted_in, &now.changed, &now.problems, &now.dropping_outbound});
 }
 
 }  // namespace weft::netfilter

@@ -121,9 +121,8 @@ std::size_t start_of_drop(const IptablesTable& filter, const std::string& chain,
   return start;
 }
 
-// An operator who allows some traffic within the mesh means the final drop for the rest of it.
-bool has_allow_list_for_mesh(const IptablesTable& filter, const Gate& gate,
-                             const std::string& bridge) {
+// The operator's rules that may let packets pass DOCKER-USER, also in the chains behind it.
+std::vector<const IptablesRule*> allowing_rules(const IptablesTable& filter, const Gate& gate) {
   std::set<std::string> chains{std::string(kDockerUserChain)};
   for (std::size_t known = 0; known != chains.size();) {
     known = chains.size();
@@ -132,16 +131,52 @@ bool has_allow_list_for_mesh(const IptablesTable& filter, const Gate& gate,
         if (chains.contains(name)) chains.insert(rule.jumps_to);
     }
   }
-  const std::string within = " -i " + bridge + " -o " + bridge + " ";
   const std::set<std::string> dropping = dropping_chains(gate);
-  return std::ranges::any_of(filter.rules, [&](const IptablesRule& rule) {
-    if (!chains.contains(rule.chain)) return false;
-    const std::string words = " " + rule.joined();
-    if (words.find(within) == std::string::npos || words.find("! -i ") != std::string::npos)
-      return false;
+  std::vector<const IptablesRule*> out;
+  for (const IptablesRule& rule : filter.rules) {
+    if (!chains.contains(rule.chain)) continue;
     const GateRule parsed = iptables_rule(rule, filter);
-    return !is_ours(parsed) && !parsed.drops && !dropping.contains(parsed.jumps_to) && !logs(rule);
+    if (!is_ours(parsed) && !parsed.drops && !dropping.contains(parsed.jumps_to) && !logs(rule))
+      out.push_back(&rule);
+  }
+  return out;
+}
+
+bool is_negated(const IptablesRule& rule, std::string_view option) {
+  const auto at = std::ranges::find(rule.words, option);
+  return at != rule.words.begin() && at != rule.words.end() && *std::prev(at) == "!";
+}
+
+bool names_device(const IptablesRule& rule, std::string_view option, std::string_view device) {
+  return rule.option(option) == device && !is_negated(rule, option);
+}
+
+// An operator who allows some traffic within the mesh means the final drop for the rest of it.
+bool has_allow_list_for_mesh(const IptablesTable& filter, const Gate& gate,
+                             const std::string& bridge) {
+  return std::ranges::any_of(allowing_rules(filter, gate), [&](const IptablesRule* rule) {
+    return names_device(*rule, "-i", bridge) && names_device(*rule, "-o", bridge);
   });
+}
+
+bool allows_outbound(const IptablesRule& rule, std::string_view bridge,
+                     const std::vector<IpNet>& subnets) {
+  for (const char* option : {"--ctstate", "--state"}) {
+    const std::string_view states = rule.option(option);
+    const bool has_new = states.find("NEW") != std::string_view::npos;
+    if (!states.empty() && has_new == is_negated(rule, option)) return false;
+  }
+  const std::string_view in = rule.option("-i");
+  const bool is_bridge =
+      in.ends_with('+') ? bridge.starts_with(in.substr(0, in.size() - 1)) : in == bridge;
+  if (!in.empty() && is_bridge == is_negated(rule, "-i")) return false;
+  const auto source = IpNet::parse(rule.option("-s"));
+  const auto overlaps = [&source](const IpNet& subnet) {
+    return source->overlaps(subnet);
+  };
+  if (source && std::ranges::any_of(subnets, overlaps) == is_negated(rule, "-s")) return false;
+  if (names_device(rule, "-o", bridge)) return false;
+  return !in.empty() || source || !rule.option("-o").empty() || !rule.option("-d").empty();
 }
 
 bool only_logs_and_drops(const IptablesTable& filter, const std::string& chain) {
@@ -271,6 +306,15 @@ std::string render_mesh_exemption(const IptablesTable& filter, std::string_view 
       insertions += "-I " + rule.chain + " " + std::to_string(number) + " " + exemption + "\n";
   }
   return is_right && found == drops.size() ? "" : "*filter\n" + deletions + insertions + "COMMIT\n";
+}
+
+bool drops_outbound(const IptablesTable& filter, std::string_view bridge,
+                    const std::vector<IpNet>& subnets) {
+  const auto gate = iptables_gate(filter);
+  if (!gate || final_drops(filter, *gate).empty()) return false;
+  return std::ranges::none_of(allowing_rules(filter, *gate), [&](const IptablesRule* rule) {
+    return allows_outbound(*rule, bridge, subnets);
+  });
 }
 
 }  // namespace weft::netfilter

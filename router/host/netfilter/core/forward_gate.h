@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/ip_addr.h"
 #include "base/result.h"
 #include "router/host/netfilter/core/iptables_text.h"
 
@@ -70,6 +71,10 @@ std::string render_iptables(const IptablesTable& filter, const GateVerdict& verd
 // iptables-restore --noflush exempts traffic within the bridge from that drop alone. Without a
 // bridge, it removes the exemption. Empty: nothing to do.
 std::string render_mesh_exemption(const IptablesTable& filter, std::string_view bridge);
+// Whether DOCKER-USER ends with a drop, and no rule before it is meant for new connections that
+// leave the bridge's `subnets`. A rule that names only ports is taken to be for published ones.
+bool drops_outbound(const IptablesTable& filter, std::string_view bridge,
+                    const std::vector<IpNet>& subnets);
 
 struct NftGate {
   std::string family;  // as in nft's language

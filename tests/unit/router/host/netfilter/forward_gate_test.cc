@@ -103,6 +103,29 @@ TEST_CASE("forward gate: an allow list for traffic within the mesh gets no exemp
     CHECK(after(other) == exemption("-I DOCKER-USER 2"));
 }
 
+TEST_CASE("forward gate: a DOCKER-USER list that ignores the mesh drops its outbound traffic") {
+  const auto drops = [](const std::string& rule, const std::string& last = "DROP") {
+    const std::string rules = "-A DOCKER-USER " + rule + "\n-A DOCKER-USER -j " + last + "\n";
+    return drops_outbound(filter("DROP", rules, ":DOCKER-USER - [0:0]\n:list - [0:0]\n"), "weave",
+                          {*IpNet::parse("10.32.0.1/12")});
+  };
+  for (const char* rule :
+       {"-i docker0 -j RETURN", "-s 192.168.2.0/24 -j RETURN", "-p tcp --dport 80 -j RETURN",
+        "-i weave --ctstate RELATED,ESTABLISHED -j RETURN", "-i weave -o weave -j RETURN",
+        "! -i weave -j RETURN", "! -s 10.0.0.0/8 -j RETURN", "-i weave -j LOG"}) {
+    CAPTURE(rule);
+    CHECK(drops(rule));
+    CHECK_FALSE(drops(rule, "RETURN"));
+  }
+  for (const char* rule :
+       {"-i weave -j RETURN", "-i weave ! -o weave -p tcp --dport 443 -j ACCEPT",
+        "-i we+ -j RETURN", "! -i eth0 -j RETURN", "-s 10.0.0.0/8 -j RETURN", "-o eth0 -j RETURN",
+        "-d 192.168.7.0/24 --ctstate NEW -j RETURN", "-j list\n-A list -i weave -j ACCEPT"}) {
+    CAPTURE(rule);
+    CHECK_FALSE(drops(rule));
+  }
+}
+
 TEST_CASE("forward gate: traffic within the mesh is not logged as dropped") {
   const std::string end = "-A DOCKER-USER -j LOG\n-A DOCKER-USER -j DROP\n";
   CHECK(exempt("-A DOCKER-USER -p udp -j DROP\n" + end) == exemption("-I DOCKER-USER 2"));
