@@ -222,6 +222,11 @@ void Daemon::watch_host() {
                    mesh_->on_interfaces_changed(options_.bridge);
                    return host_watch::Finding{};
                  });
+  watcher_->keep({.name = "self-test", .interval = kUpkeepInterval, .pause = Duration::zero()},
+                 {.links = true}, [this] {
+                   if (self_test_) self_test_->on_links_changed();
+                   return host_watch::Finding{};
+                 });
   watcher_->when_settled([this] { serve(); });
   serve_at_latest_ = std::make_unique<io::Timer>(loop_, [this] { serve(); });
   serve_at_latest_->arm(loop_.now() + kServeWithin);

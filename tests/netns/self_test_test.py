@@ -134,6 +134,20 @@ def verdict_after_a_restart():
                   done.returncode == 0 and "self-test" not in done.stdout, done.stdout)
 
 
+def verdict_after_a_boot():
+    """The container starts after weaver, as Docker's do."""
+    with mesh():
+        lab("pod", "del", "p2")
+        with chain("h2", "bridge", "forward", "ether type ip drop"):
+            restart("h2", *FLAGS)
+            check("a host without containers passes", waiting_check("h2", "10s").returncode == 0)
+            lab("pod", "add", "p2", "h2")
+            time.sleep(1)
+            done = waiting_check("h2", "15s")
+            check("with its first container, --wait ends with the verdict",
+                  done.returncode == 3 and "site guard" in done.stderr, done.stderr)
+
+
 def cannot_run():
     with mesh():
         lab("pod", "del", "p2")
@@ -190,5 +204,5 @@ def denials_follow_a_rotated_log():
         wait_for("the denial is in it", 10, lambda: ":4444" in host.log_tail(20))
 
 
-main(bridge, gateway_dns_and_routing, kernel_path, verdict_after_a_restart, cannot_run,
-     access_rules, denials_follow_a_rotated_log)
+main(bridge, gateway_dns_and_routing, kernel_path, verdict_after_a_restart, verdict_after_a_boot,
+     cannot_run, access_rules, denials_follow_a_rotated_log)

@@ -19,7 +19,18 @@ SelfTester::SelfTester(io::EventLoop& loop, std::uint64_t seed,
   const std::string bridge = setup_().bridge;
   if (const auto plugged = port_->plug_in(bridge); !plugged)
     log(LogLevel::warning, "host", "the self-test has no port yet: " + to_string(plugged.error()));
-  if (trace::has_no_containers(bridge)) schedule_.on_round(trace::SelfTestPassed{});
+  awaits_container_ = trace::has_no_containers(bridge);
+}
+
+void SelfTester::start() {
+  started_ = true;
+  if (!awaits_container_) start_round();
+}
+
+void SelfTester::on_links_changed() {
+  if (!awaits_container_ || trace::has_no_containers(setup_().bridge)) return;
+  awaits_container_ = false;
+  if (started_) start_round();
 }
 
 void SelfTester::start_round() {

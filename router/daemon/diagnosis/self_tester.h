@@ -21,8 +21,12 @@ class SelfTester {
   SelfTester(io::EventLoop& loop, std::uint64_t seed, std::function<trace::SelfTestSetup()> setup);
 
   // Call it once weaver has set up the host's firewall: an earlier round would test the old rules.
-  void start() { start_round(); }
-  const Conditions& conditions() const { return schedule_.conditions(); }
+  void start();
+  // At boot, the runtimes start after weaver, so the first round waits for the first container.
+  void on_links_changed();
+  Conditions conditions() const {
+    return awaits_container_ ? Conditions() : schedule_.conditions();
+  }
 
  private:
   void start_round();
@@ -31,6 +35,8 @@ class SelfTester {
   io::EventLoop& loop_;
   std::function<trace::SelfTestSetup()> setup_;
   trace::SelfTestSchedule schedule_;
+  bool started_ = false;
+  bool awaits_container_ = false;
   std::shared_ptr<trace::TestPort> port_;  // a running round may outlive this object
   io::Timer timer_;
   io::HelperThread helper_;

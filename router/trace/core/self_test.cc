@@ -124,9 +124,8 @@ SelfTestResult explain_self_check(const SelfCheck& check, Sightings seen, Surrou
 
 SelfTestSchedule::SelfTestSchedule(std::uint64_t seed)
     : seed_(seed),
-      conditions_{Condition::advice(
-          "self-test-pending"_code,
-          "weaver has just started, and is still testing this host's bridge and firewall")} {}
+      conditions_{Condition::advice("self-test-pending"_code,
+                                    "weaver is still testing this host's bridge and firewall")} {}
 
 Duration SelfTestSchedule::on_round(const SelfTestResult& result) {
   const bool traced = traces();
