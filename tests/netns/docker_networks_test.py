@@ -85,6 +85,27 @@ def static_addresses():
                  lambda: "10.32.7." not in sh("h1", "nft list table ip weft"))
 
 
+def replies_by_another_way():
+    with docker_host() as host:
+        web_server(host, "app", "--network", "weave", "--ip", "10.32.7.7", "-p", "8080:80")
+        host.serve("vpn", "--network", "container:app", "--cap-add", "NET_ADMIN")
+        host.docker("exec", "vpn", "busybox", "ip", "route", "add", "blackhole", "0.0.0.0/1")
+        time.sleep(1)
+        check("a container whose sidecar diverts its default route keeps its port", answers(8080))
+        restart("h1")
+        wait_for("also after a restart", 10, lambda: answers(8080))
+        host.docker("exec", "vpn", "busybox", "ip", "route", "del", "blackhole", "0.0.0.0/1")
+        host.docker("rm", "-f", "vpn")
+        wait_for("without the sidecar, it sees its client", 5,
+                 lambda: sees_client(host, "app", 8080))
+        host.docker("network", "create", "-d", "macvlan", "-o", "parent=eth0", "--internal",
+                    "--subnet", "10.99.0.0/24", "--ip-range", "10.99.0.64/28", "z-lan")
+        host.docker("network", "connect", "z-lan", "app")
+        time.sleep(1)
+        check("a container that is also on its client's LAN keeps its port", answers(8080))
+        host.docker("rm", "-f", "app")
+
+
 def default_hostname(host):
     hostname = host.docker("inspect", "-f", "{{.Config.Hostname}}", "app")
     wait_for("the default hostname resolves on the other host", 3,
@@ -140,4 +161,4 @@ def routed_replies():
 
 
 require("docker_networks")
-main(static_addresses, names, routed_replies)
+main(static_addresses, replies_by_another_way, names, routed_replies)

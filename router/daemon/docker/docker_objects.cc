@@ -27,7 +27,7 @@ DockerJson parse_lean(std::string_view text) {
       "Aliases", "Config", "DNSNames", "Domainname", "Driver", "Gateway", "GlobalIPv6Address",
       "Hostname", "IPAM", "IPAMConfig", "IPAddress", "IPRange", "IPv4Address", "Id", "Internal",
       "Labels", "MacAddress", "Name", "NetworkSettings", "Networks", "Options", "Pid", "SandboxKey",
-      "CapAdd", "HostConfig", "Privileged",
+      "CapAdd", "HostConfig", "NetworkMode", "Privileged",
       "State", "Subnet", "com.docker.network.bridge.gateway_mode_ipv4",
       "com.docker.network.bridge.name", "com.docker.network.bridge.trusted_host_interfaces"};
   // clang-format on
@@ -76,6 +76,14 @@ bool has_net_admin(const DockerJson& host_config) {
            const std::string name = dns::lower_case(docker_text(capability));
            return name == "all" || name.ends_with("net_admin");
          });
+}
+
+// The ID of the container whose network namespace this one shares; empty if it has its own.
+std::string network_owner(const DockerJson& container) {
+  constexpr std::string_view kPrefix = "container:";
+  const std::string mode =
+      docker_text(docker_part(docker_part(container, "HostConfig"), "NetworkMode"));
+  return mode.starts_with(kPrefix) ? mode.substr(kPrefix.size()) : "";
 }
 
 // On all networks: its hostname, and PROJECT-SERVICE for Compose, whose service names other
@@ -229,7 +237,7 @@ std::optional<ContainerList> parse_containers(std::string_view json_text, const 
         std::any_of(networks.begin(), networks.end(), [&](const DockerJson& network) {
           return running_address(network, range) || fixed_address(network, range);
         });
-    bool matters = is_here;
+    bool matters = is_here || !network_owner(container).empty();
     for (const auto& network : networks.items())
       matters = matters || is_user_defined(network.key());
     std::vector<std::string>& ids = is_here ? out.on_mesh : out.others;
@@ -246,6 +254,7 @@ std::optional<DockerContainer> parse_container(std::string_view json_text, const
   DockerContainer out{
       .name = name.substr(name.starts_with('/') ? 1 : 0), .addresses = {}, .names = {}};
   out.may_change_routes = has_net_admin(docker_part(container, "HostConfig"));
+  out.uses_network_of = network_owner(container);
   out.service = docker_text(
       docker_part(docker_part(docker_part(container, "Config"), "Labels"), kComposeService));
   for (const auto& [key, network] :

@@ -45,6 +45,7 @@ struct DockerContainer {
   std::string service{};  // of Compose. After `docker compose run` it is not among its DNS names
   NetworkNames network_names{};  // also while it is stopped
   bool may_change_routes = false;
+  std::string uses_network_of{};  // the ID of that container, for a sidecar
 };
 
 struct DockerNet {
@@ -86,7 +87,7 @@ bool is_user_defined(std::string_view network);
 // IDs, at most kContainersMax of each kind.
 struct ContainerList {
   std::vector<std::string> on_mesh;  // with an address in the range
-  std::vector<std::string> others;   // on a user-defined network
+  std::vector<std::string> others;   // on a user-defined network, or sidecars
 };
 // Nothing: it is no such list.
 std::optional<ContainerList> parse_containers(std::string_view json, const IpRange& range);

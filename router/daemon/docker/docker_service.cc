@@ -48,6 +48,14 @@ bool needs_routed(const Options& options, const std::vector<routes::Decision>& d
          std::ranges::any_of(decisions, enters_here);
 }
 
+// Such a network, as with macvlan, has clients that the container answers without the host.
+bool is_on_lan(const DockerContainer& container, const DockerState& docker) {
+  return docker.networks && std::ranges::any_of(*docker.networks, [&](const DockerNet& network) {
+           return (network.driver == "macvlan" || network.driver == "ipvlan") &&
+                  container.network_names.contains(network.name);
+         });
+}
+
 }  // namespace
 
 DockerService::DockerService(const Parts& parts)
@@ -76,6 +84,8 @@ void DockerService::follow() {
   const auto recall = [this] {
     std::set<std::string> ids = leases_.containers();
     if (container_names_) ids.merge(container_names_->containers());
+    for (const auto& [sidecar, owner] : routing_sidecars_)
+      ids.insert(sidecar);
     return ids;
   };
   watch_ = std::make_unique<DockerWatch>(DockerWatch::Parts{
@@ -163,7 +173,12 @@ void DockerService::on_container(const std::string& id, const DockerContainer& c
   if (setup_.block)
     std::erase_if(fixed, [this](Ipv4Addr one) { return setup_.block->contains(one); });
   leases_.set_fixed(id, fixed, [this, id](const auto&) { give_names(id); });
+  const std::vector<Ipv4Addr> before = static_addresses();
   note_static(id, container, std::move(fixed));
+  if (static_addresses() != before) {
+    for (const auto& handler : block_handlers_)
+      handler();
+  }
   if (container_names_) container_names_->set(id, container.names);
   if (changed_) changed_();
 }
@@ -172,7 +187,11 @@ void DockerService::on_container(const std::string& id, const DockerContainer& c
 void DockerService::note_static(const std::string& id, const DockerContainer& container,
                                 std::set<Ipv4Addr> addresses) {
   // A VPN client would send its replies to an unmasqueraded address into its tunnel.
-  if (container.may_change_routes) addresses.clear();
+  routing_sidecars_.erase(id);
+  if (container.may_change_routes && !container.uses_network_of.empty())
+    routing_sidecars_[id] = container.uses_network_of;
+  if (container.may_change_routes || (watch_ && is_on_lan(container, watch_->state())))
+    addresses.clear();
   if (!addresses.empty() && container.network_count > 1) {
     const std::vector<linux_net::Route> inside = routes_inside(container);
     if (inside.empty()) return;
@@ -182,17 +201,17 @@ void DockerService::note_static(const std::string& id, const DockerContainer& co
     });
     if (!replies_by_bridge) addresses.clear();
   }
-  const bool changed = std::exchange(static_addresses_[id], addresses) != addresses;
-  if (addresses.empty()) static_addresses_.erase(id);
-  if (!changed) return;
-  for (const auto& handler : block_handlers_)
-    handler();
+  static_addresses_.erase(id);
+  if (!addresses.empty()) static_addresses_[id] = std::move(addresses);
 }
 
 std::vector<Ipv4Addr> DockerService::static_addresses() const {
+  std::set<std::string_view> with_sidecar;
+  for (const auto& [sidecar, owner] : routing_sidecars_)
+    with_sidecar.insert(owner);
   std::vector<Ipv4Addr> out;
   for (const auto& [id, addresses] : static_addresses_)
-    out.insert(out.end(), addresses.begin(), addresses.end());
+    if (!with_sidecar.contains(id)) out.insert(out.end(), addresses.begin(), addresses.end());
   return out;
 }
 
@@ -402,6 +421,7 @@ void DockerService::take_back(std::function<void()> done) {
   container_names_.reset();
   watch_.reset();
   static_addresses_.clear();
+  routing_sidecars_.clear();
   steer_queries();
   for (const std::string& id : leases_.containers())
     leases_.set_fixed(id, {}, {});

@@ -100,6 +100,8 @@ class DockerService final : public DockerControl {
   std::vector<std::string> host_servers_;
   DockerLeases leases_;
   std::map<std::string, std::set<Ipv4Addr>> static_addresses_;  // by container
+  // For each sidecar that may change routes, the container whose network it shares.
+  std::map<std::string, std::string> routing_sidecars_;
   DockerQueries queries_;
   DockerProcess process_;
   std::optional<DockerNames> container_names_;  // none with --no-dns
