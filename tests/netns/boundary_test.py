@@ -137,6 +137,8 @@ def counters_and_advice():
         add("192.168.2.0/24", "via", "h1")
         check("the counts outlast a new table", drops() == before)
         check("counting is not taken for damage", "its rules" not in lab("log", "h1"))
+        state().host("h1").http("DELETE", "/docker", 30)
+        check("the advice ends with Docker's setup", "192.168.5.0" not in status("h1"))
         forward_from("", "--route-table=132")
         check("an empty value that means any gets advice", "an empty forward-from" in status("h1"))
         forward_from("")

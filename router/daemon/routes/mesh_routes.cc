@@ -351,7 +351,7 @@ RoutesStatus MeshRoutes::status() {
     counters_.read(parts_.loop.now(), family);
   out.filter_drops = counters_.totals();
   for (const auto& [device, address] : bridges_.addresses) {
-    if (counters_.has_dropped_recently(device, address.family()))
+    if (parts_.docker.block() && counters_.has_dropped_recently(device, address.family()))
       out.blocked_docker_subnets[address.subnet()] = device;
   }
   return out;
