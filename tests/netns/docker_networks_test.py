@@ -68,7 +68,8 @@ def static_addresses():
         host.docker("exec", "vpn", "busybox", "ip", "route", "add", "blackhole", "0.0.0.0/1")
         time.sleep(1)
         check("a container that diverts its default route keeps its port", answers(8083))
-        check("it sees its client with a second, internal network", sees_client(host, "proxy", 8080))
+        check("it sees its client with a second, internal network",
+              sees_client(host, "proxy", 8080))
         check("a DNAT rule reaches a container whose default route is elsewhere", answers(8081))
         if version(host) >= (28, 0):
             web_server(host, "first", "--network", "front", "-p", "8082:80",
