@@ -50,19 +50,24 @@ def forward_filter():
 
     def reaches(address, port):
         return until(3, lambda: fetch(outside.ns, address, port, timeout=2))[0]
-    netns.ip(outside.ns, f"route add {pod.address} via {node.address}")
+    service = api().get("/api/v1/namespaces/default/services/web")["spec"]["clusterIP"]
+    netns.ip(outside.ns, *(f"route add {to} via {node.address}" for to in (pod.address, service)))
     try:
         check("by default, the node's network reaches a pod", reaches(pod.address, WEB_PORT))
+        check("and a ClusterIP", reaches(service, 80))
         kubectl("apply", "-f", "-", stdin=rendered("forwardFrom={10.99.0.200/32}"))
         rolled_out()
         check("forwardFrom shuts other sources out", not reaches(pod.address, WEB_PORT))
+        check("also at a ClusterIP", not reaches(service, 80))
+        check("which pods still reach", fetch(pod.netns(), service, 80))
         port = api().get("/api/v1/namespaces/default/services/web-node")["spec"]["ports"][0]
         check("a NodePort stays open", reaches(node.address, port["nodePort"]))
         netns.ip(outside.ns, "addr add 10.99.0.200/32 dev eth0",
                  f"route replace {pod.address} via {node.address} src 10.99.0.200")
         check("a listed source reaches the pod", reaches(pod.address, WEB_PORT))
     finally:
-        netns.ip(outside.ns, f"route del {pod.address}", "addr flush dev eth0 to 10.99.0.200/32")
+        netns.ip(outside.ns, f"route del {pod.address}", f"route del {service}",
+                 "addr flush dev eth0 to 10.99.0.200/32")
         weft.apply(cluster())
     rolled_out()
 
