@@ -10,7 +10,6 @@
 #include "router/daemon/dns/host_resolver.h"
 #include "router/daemon/docker/docker_host.h"
 #include "router/daemon/docker/docker_proxy.h"
-#include "router/daemon/edges/host_network.h"
 #include "router/daemon/membership/trust_api.h"
 #include "router/daemon/state/weave_migration.h"
 #include "router/dataplane/fastdp/kernel_objects.h"
@@ -95,15 +94,13 @@ void add_inspection(privsep::RootService& service) {
   });
 }
 
-void add_host_programs(const Options& options, privsep::RootService& service) {
-  const std::string& bridge = options.bridge;
+void add_host_programs(const std::string& bridge, privsep::RootService& service) {
   service.add(RootRequest::remove_weave, {.numbers = 1}, [bridge](const RootMessage& request) {
     return netfilter::serve_remove_weave(bridge, request);
   });
-  service.add(RootRequest::accept_forwarding, {},
-              [bridge, docker_user = docker_user_of(options)](const RootMessage&) {
-                return netfilter::serve_accept_forwarding(bridge, docker_user);
-              });
+  service.add(RootRequest::accept_forwarding, {.numbers = 1}, [bridge](const RootMessage& request) {
+    return netfilter::serve_accept_forwarding(bridge, request);
+  });
   // The domain is in the request, because a host adopts that of the mesh that it joins.
   service.add(RootRequest::keep_resolver, {.texts = 2}, [bridge](const RootMessage& request) {
     const auto server = IpAddr::parse(request.texts[0]);
@@ -151,7 +148,7 @@ privsep::RootService weaver_service(const Options& options, const std::string& d
   service.add(RootRequest::access_map, {.numbers = 1, .texts = 2, .fds = 1},
               fastdp::serve_access_map);
   add_inspection(service);
-  add_host_programs(options, service);
+  add_host_programs(options.bridge, service);
   add_agent(options, service);
   return service;
 }

@@ -241,7 +241,7 @@ WeaveRemoved remove_weave(std::string_view bridge, WeavePart part) {
 }
 
 Forwarding accept_forwarding(std::string_view bridge, DockerUser docker_user) {
-  if (os::has_root_helper()) return ask_accept_forwarding();
+  if (os::has_root_helper()) return ask_accept_forwarding(docker_user);
   Forwarding out;
   for (const Iptables& iptables : iptables_of_both_families()) {
     auto gate = read_gate(iptables, out.problems);

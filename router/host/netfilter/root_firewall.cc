@@ -51,16 +51,19 @@ os::RootMessage serve_remove_weave(std::string_view bridge, const os::RootMessag
   return reply;
 }
 
-Forwarding ask_accept_forwarding() {
-  const os::RootMessage reply = os::ask_root(os::RootRequest::accept_forwarding);
+Forwarding ask_accept_forwarding(DockerUser docker_user) {
+  const os::RootMessage reply = os::ask_root(
+      os::RootRequest::accept_forwarding, {.numbers = {static_cast<std::uint64_t>(docker_user)}});
   if (reply.code != 0) return {.problems = {kHelperRefused}};
   Forwarding out;
   unpack_lists(reply, {&out.accepted_in, &out.changed, &out.problems, &out.dropping_outbound});
   return out;
 }
 
-os::RootMessage serve_accept_forwarding(std::string_view bridge, DockerUser docker_user) {
-  Forwarding now = accept_forwarding(bridge, docker_user);
+os::RootMessage serve_accept_forwarding(std::string_view bridge, const os::RootMessage& request) {
+  if (request.numbers[0] > static_cast<std::uint64_t>(DockerUser::filters_mesh))
+    return {.code = EINVAL};
+  Forwarding now = accept_forwarding(bridge, static_cast<DockerUser>(request.numbers[0]));
   return pack_lists({&now.accepted_in, &now.changed, &now.problems, &now.dropping_outbound});
 }
 

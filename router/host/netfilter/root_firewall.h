@@ -11,7 +11,7 @@ namespace weft::netfilter {
 WeaveRemoved ask_remove_weave(WeavePart part);
 os::RootMessage serve_remove_weave(std::string_view bridge, const os::RootMessage& request);
 
-Forwarding ask_accept_forwarding();
-os::RootMessage serve_accept_forwarding(std::string_view bridge, DockerUser docker_user);
+Forwarding ask_accept_forwarding(DockerUser docker_user);
+os::RootMessage serve_accept_forwarding(std::string_view bridge, const os::RootMessage& request);
 
 }  // namespace weft::netfilter
