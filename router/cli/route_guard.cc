@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/cli/route_guard.h"
 
+#include <cerrno>
 #include <filesystem>
 
 #include "base/os/file.h"
@@ -18,6 +19,13 @@ constexpr std::size_t kGuardFileMax = 4UL << 20U;
 std::string guard_path(const WeaverOptions& options) {
   return options.value("--db-prefix").value_or(std::string(kDefaultDbPrefix)) +
          linux_net::kBootGuardFile;
+}
+
+std::string without_counters(std::string rules) {
+  constexpr std::string_view kCounter = " counter ";
+  for (auto at = rules.find(kCounter); at != std::string::npos; at = rules.find(kCounter, at))
+    rules.replace(at, kCounter.size(), " ");
+  return rules;
 }
 
 }  // namespace
@@ -40,7 +48,10 @@ Result<void, Failure> load_route_guard(const Context& context) {
     if (nft->snapshot(linux_net::nft_family(family), linux_net::kRoutesNftTable)) return {};
   }
   if (const auto held = linux_net::has_policy_tables(*nft); held && *held) return {};
-  if (const auto done = nft->apply(*text); !done) return Failure{path + ": " + done.error().text};
+  auto done = nft->apply(*text);
+  // The kernel may lack the module nft_counter.
+  if (!done && done.error().cause.sys_errno == ENOENT) done = nft->apply(without_counters(*text));
+  if (!done) return Failure{path + ": " + done.error().text};
   return {};
 }
 

@@ -307,10 +307,8 @@ RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const Rout
   for (const auto& [family, subnets] : settings.subnets) {
     plan.nat[family] = host_nat(family, decisions, settings, plan.unmasqueraded);
     plan.filters[family] = plan_forwarding(plan.nat[family], decisions, settings, around);
-    if (!settings.docker_block) continue;
-    linux_net::ForwardRules at_boot = plan.filters[family];
-    at_boot.counts_drops = false;  // so that it loads without nft_counter
-    plan.boot_guard += linux_net::render_inbound_filter(at_boot);
+    if (settings.docker_block)
+      plan.boot_guard += linux_net::render_inbound_filter(plan.filters[family]);
   }
   for (const IpNet& range : settings.ranges) {
     const Family family = range.family();
