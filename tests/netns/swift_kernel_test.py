@@ -257,7 +257,8 @@ def rough_wire():
     with running("--hosts", "2", "--password", "x"):
         all_on_swift()
         hosts = {n: f"{PREFIX}h{n}" for n in (1, 2)}
-        underlay.lose_and_reorder(f"{PREFIX}sw", hosts, loss=1, late=0.3)
+        # A packet waits only right behind another late one, which is rare on a busy machine.
+        underlay.lose_and_reorder(f"{PREFIX}sw", hosts, loss=1, late=2)
         moving = Transfer("p1", "p2", ROUGH_MB * 1_000_000, 7, 9700)
         good = moving.finish(300)
         check(f"1 % loss, and reordering: {ROUGH_MB} MB arrive unharmed", good, moving.text)
