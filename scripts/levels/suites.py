@@ -46,6 +46,7 @@ SCALABLE = ("access_owners", "any_node", "cni_cycles", "invitations", "ipam", "k
             "nat", "policy", "policy_nodes", "poor_links", "swift", "swift_kernel", "swift_peers")
 # The cases that upgrade from a release, roll back to it, or share a mesh with it.
 MIXED = ("access_faults.released_weft", "access_owners.released_weft", "big_tcp.rollback",
+         "boundary.saved_rules_and_rollback",
          "end_to_end.older_relay", "end_to_end.unsigned_record", "failover.older_peer",
          "failover.rollback", "fastdp_secret.taken_over",
          "fence.older_version", "forward.upgrade_and_rollback", "heal.without_the_first_host",
