@@ -78,9 +78,6 @@ DockerService::DockerService(const Parts& parts)
 void DockerService::follow() {
   if (!options_.ipam || watch_) return;
   if (options_.dns.names) container_names_.emplace(names_, peer_.node().name());
-  // They apply before Docker answers, so that a restart of weaver changes no rule.
-  for (const std::string& id : leases_.containers())
-    static_addresses_[id] = leases_.fixed(id);
   const auto recall = [this] {
     std::set<std::string> ids = leases_.containers();
     if (container_names_) ids.merge(container_names_->containers());
@@ -213,6 +210,14 @@ std::vector<Ipv4Addr> DockerService::static_addresses() const {
   for (const auto& [id, addresses] : static_addresses_)
     if (!with_sidecar.contains(id)) out.insert(out.end(), addresses.begin(), addresses.end());
   return out;
+}
+
+void DockerService::resume_static_addresses(const std::set<Ipv4Addr>& of_last_run) {
+  if (!watch_) return;
+  for (const std::string& id : leases_.containers()) {
+    for (const Ipv4Addr address : leases_.fixed(id))
+      if (of_last_run.contains(address)) static_addresses_[id].insert(address);
+  }
 }
 
 // A name ends when its address gets another holder, as it does when it is claimed for Docker.

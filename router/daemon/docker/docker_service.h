@@ -63,6 +63,8 @@ class DockerService final : public DockerControl {
   const std::optional<Cidr>& block() const { return setup_.block; }
   // Outside the block, of the containers whose default gateway is this host's bridge.
   std::vector<Ipv4Addr> static_addresses() const;
+  // At startup: those of the last run apply until Docker answers, so a restart changes no rule.
+  void resume_static_addresses(const std::set<Ipv4Addr>& of_last_run);
   // Also for a change of static_addresses().
   void on_block_change(std::function<void()> handler) {
     block_handlers_.push_back(std::move(handler));

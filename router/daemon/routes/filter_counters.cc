@@ -40,6 +40,13 @@ std::set<std::string> FilterCounters::read_docker_bridges() {
   return out;
 }
 
+std::set<Ipv4Addr> FilterCounters::read_published_static() {
+  std::set<Ipv4Addr> out;
+  for (const linux_net::NftRule& rule : rules_of(Family::ipv4, "postrouting"))
+    if (const auto address = Ipv4Addr::parse(rule.comment)) out.insert(*address);
+  return out;
+}
+
 // The table's own check reports it if nftables fails.
 std::vector<linux_net::NftRule> FilterCounters::rules_of(Family family, const char* chain) {
   if (!nft_) {

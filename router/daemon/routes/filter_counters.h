@@ -26,6 +26,8 @@ class FilterCounters {
   void on_table_replaced(Family family) { seen_[family].clear(); }
   // Docker's bridges, as the filter in the kernel has them.
   std::set<std::string> read_docker_bridges();
+  // The static addresses whose clients the table in the kernel does not masquerade.
+  std::set<Ipv4Addr> read_published_static();
 
   const std::map<std::string, std::uint64_t>& totals() const { return totals_; }  // by reason
   bool has_dropped_recently(const std::string& docker_bridge, Family family) const {

@@ -110,6 +110,7 @@ MeshRoutes::MeshRoutes(Parts parts, const RouteMemory& memory)
 Result<void, Failure> MeshRoutes::start() {
   if (auto found = read_host_bridges(parts_.options.bridge)) set_bridges(std::move(*found));
   docker_listed_ = counters_.read_docker_bridges();
+  parts_.docker.resume_static_addresses(counters_.read_published_static());
   static_cast<void>(restore());
   return update_nat();
 }

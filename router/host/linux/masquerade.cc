@@ -85,8 +85,12 @@ std::string render_host_rules(const HostRules& rules) {
   if (rules.kept_to_local) out += rule + to + "@local_ranges ct status & dnat == 0 return\n";
   if (rules.published)
     out += rule + to + spelt(*rules.published).text() + " ct status dnat return\n";
-  for (const Ipv4Addr address : rules.published_static)
-    out.append(rule).append(to).append(spelt(address).text()).append(" ct status dnat return\n");
+  // The next weaver reads these addresses from the comments.
+  for (const Ipv4Addr address : rules.published_static) {
+    const std::string text = spelt(address).text();
+    out.append(rule).append(to).append(text).append(" ct status dnat return");
+    out.append(" comment \"").append(text).append("\"\n");
+  }
   for (const IpNet& net : rules.unmasqueraded_to)
     out.append(rule).append(to).append(net.text()).append(" return\n");
   for (const IpNet& net : rules.unmasqueraded_from)
