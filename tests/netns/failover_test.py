@@ -133,8 +133,8 @@ def _with_release(host):
 
 @slow
 def older_peer():
-    if not released.has("weaver"):
-        return print("SKIP: WEFT_RELEASED is not set")
+    if not released.has("weaver") or not released.can_change_paths():
+        return print("SKIP: WEFT_RELEASED names no release that replaces a silent connection")
     with running(*TWO_HOSTS):
         _with_release("h1")
         _second_target_takes_over()

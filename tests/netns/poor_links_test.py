@@ -81,7 +81,9 @@ def lost_batches():
 def dead_flow():
     with running("--hosts", "2", "--nat", "drop"):
         await_swift()
-        if released.DIRECTORY:  # only the end that dials needs to know
+        if released.DIRECTORY and not released.can_change_paths():
+            print("SKIP: WEFT_RELEASED names no release that answers a second port")
+        elif released.DIRECTORY:  # only the end that dials needs to know
             lab("stop", "h2")
             released.start("h2")
             await_swift()

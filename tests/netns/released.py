@@ -87,6 +87,12 @@ def has_rule_keyword(keyword):
         return keyword.encode() in pathlib.Path(program("weaver", directory)).read_bytes()
 
 
+def can_change_paths():
+    """Whether it lets a new connection replace a silent one, and answers a second UDP port. Both
+    came in the release that added this option."""
+    return has_option("--extra-port")
+
+
 def has_ipv6_and_direct_paths():
     """Both came with one release."""
     return has_option("--ipalloc-range6")
