@@ -14,7 +14,7 @@ import time
 import real_weave
 import released
 from harness import (PREFIX, alone, check, in_pod, lab, lab_of, main, metric, netns, ping,
-                     pod_address, running, slow, state, status, wait_for)
+                     pod_address, require, running, slow, state, status, wait_for)
 
 KINDS = ("open", "masq", "drop", "random", "fw", "cgn")
 ALL = [*itertools.combinations_with_replacement(KINDS, 2), ("same", "same")]
@@ -152,7 +152,9 @@ def iperf(*options):
         said = subprocess.run(in_pod("p1", "iperf3", "-J", "-t", "5", "-c", pod_address("p2"),
                                      *options), capture_output=True, text=True, check=False)
         server.kill()
-    return json.loads(said.stdout)["end"]
+    result = json.loads(said.stdout)
+    require(f"iperf3 succeeds: {result.get('error')}", "error" not in result)
+    return result["end"]
 
 
 @slow
@@ -162,7 +164,8 @@ def load():
     with running("--hosts", "3", "--nat", NAT):
         netns.sh(*netns.command(state().host("h3").ns, *"tc qdisc add dev eth0 root tbf rate "
                                 "200mbit burst 256k latency 50ms".split()))
-        lost = iperf("-u", "-b", "20M")["sum"]["lost_packets"]
+        # The datagrams must also fit the relayed path, whose MTU is smaller.
+        lost = iperf("-u", "-b", "20M", "-l", "1300")["sum"]["lost_packets"]
         check("no datagram of a stream is lost while its way changes",
               lost == 0 and is_direct("h1", "h2"), f"{lost} lost")
         before = relayed_frames()
