@@ -126,8 +126,7 @@ class _Walk:
         if probe.source.endswith(":docker0"):
             return self._from_other_network()
         if probe.kind == "broadcast" and self._rules.mode == "enforce":
-            return Verdict(None, "access-rules.md says nothing of broadcasts",
-                           frozenset({probe.source}))
+            return self._denied([host_of(world, probe.target)])
         if probe.target in world.lans or probe.target == "internet":
             return self._to_outside(world.lans.get(probe.target))
         return self._to_mesh(host_of(world, probe.target))

@@ -105,11 +105,10 @@ def _of_strangers(world: World) -> Iterator[Probe]:
 
 def _broadcasts(world: World) -> Iterator[Probe]:
     """From one container of each host. All containers count the copies, and one answers."""
-    if all(one.content.mode != "enforce" for host in world.hosts.values() for one in host.rules):
-        senders = [*_askers(world)]
-        for source, target in zip(senders, [*senders[1:], *senders[:1]]):
-            if source != target:
-                yield Probe("broadcast", source, target, BROADCAST_PORT)
+    senders = [*_askers(world)]
+    for source, target in zip(senders, [*senders[1:], *senders[:1]]):
+        if source != target:
+            yield Probe("broadcast", source, target, BROADCAST_PORT)
 
 
 def _askers(world: World) -> Iterable[str]:
