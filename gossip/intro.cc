@@ -30,6 +30,7 @@ constexpr std::string_view kPods6 = "pods6=";
 constexpr std::string_view kRingId = "ringid=";
 constexpr std::string_view kReplaces = "replaces=";
 constexpr std::string_view kCheck = "check1";
+constexpr std::string_view kMoved = "moved1";
 constexpr std::string_view kOption = "option:";
 
 // Reads the values of a feature map one after the other; the first fault is kept.
@@ -115,6 +116,7 @@ void read_extensions(std::string_view text, Introduction& intro) {
     if (extension.starts_with(kReplaces))
       intro.replaces = parse_u64(extension.substr(kReplaces.size()));
     intro.is_check = intro.is_check || extension == kCheck;
+    intro.moved = intro.moved || extension == kMoved;
     if (extension.starts_with(kOption)) {
       read_mesh_option(extension.substr(kOption.size()), intro.options);
     }
@@ -144,6 +146,7 @@ std::vector<std::string> extensions_of(const Introduction& ours) {
     words.push_back(std::string(kRingId) + std::to_string(*ours.ring_id));
   if (ours.replaces) words.push_back(std::string(kReplaces) + std::to_string(*ours.replaces));
   if (ours.is_check) words.emplace_back(kCheck);
+  if (ours.moved) words.emplace_back(kMoved);
   for (const auto& [name, value] : ours.options)
     words.push_back(std::string(kOption).append(name).append("=").append(value));
   return words;

@@ -64,6 +64,7 @@ struct Introduction {
   // and know neither this nor `is_check`.
   std::optional<std::uint64_t> replaces{};
   bool is_check = false;  // the dialer only checks the address, and wants no connection
+  bool moved = false;     // its machine's UUID is not the stored one, so it may be a clone
   MeshOptions options{};  // only while the sender has an invitation open
   std::optional<Standing> standing{};  // older peers do not tell
 };

@@ -10,6 +10,7 @@
 
 #include "base/endpoint.h"
 #include "base/log.h"
+#include "gossip/clones.h"
 #include "gossip/frame_queue.h"
 #include "gossip/intro.h"
 #include "gossip/link.h"
@@ -56,6 +57,7 @@ struct PeerLink {
   std::optional<TimePoint> suspected_at{};
   bool listed = false;  // the peer's record has had a connection to us
   std::optional<TimePoint> unlisted_since{};
+  Rivals rivals{};
 
   Sender sender{};
   FrameQueue frames{};

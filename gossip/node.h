@@ -79,6 +79,7 @@ struct NodeConfig {
   bool signed_config = false;  // the channel "weft-config" has an owner here
   GuestChecks guest_checks{};
   Duration rekey_interval = std::chrono::seconds(120);
+  MachineState machine = MachineState::unchanged;
 };
 
 class Node {
@@ -167,6 +168,8 @@ class Node {
   // The host may have been rolled back to a version without end-to-end encryption.
   void forget_keys(TimePoint now, PeerName host, Effects& out);
   void expire(TimePoint now, PeerName guest, Effects& out);
+  // From now on, the changed machine counts as this host's own.
+  void adopt_machine();
 
   // Operator. Targets are "host[:port]" strings; each is checked and the bad ones are named.
   Result<> connect(TimePoint now, const std::vector<std::string>& targets, bool replace,
@@ -212,7 +215,9 @@ class Node {
   // The options of the host whose invitation we have followed, until we restart.
   const MeshOptions& inviter_options() const { return inviter_options_; }
   bool revoked() const { return trust_.revoked(); }
-  bool refused() const { return revoked() || trust_.name_taken(); }
+  bool yielded() const { return config_.machine == MachineState::yielded; }
+  bool refused() const { return revoked() || trust_.name_taken() || yielded(); }
+  bool name_collides(TimePoint now) const;  // ours, lately
   std::optional<crypto::HostKey> host_key() const {
     return config_.host_key ? std::optional(config_.host_key->public_key()) : std::nullopt;
   }
@@ -279,6 +284,13 @@ class Node {
   void refuse_double(PeerLink& link, PeerLink& other);
   void add_to_table(PeerLink& link);
   void log(LogLevel level, const PeerLink& link, std::string text) const;
+
+  // node_clones.cc
+  // For two hosts with one name. Returns whether the newcomer was told to yield.
+  bool order_clone_out(PeerLink& newcomer, PeerLink& current);
+  void on_yield_order(const PeerLink& from);
+  // Its links are closed at the end of the event.
+  void yield_to_original(const PeerLink& witness);
 
   // node_link_end.cc
   void close_link(LinkId id, LinkEnding ending);

@@ -150,6 +150,7 @@ struct MeshStatus {
   // Two hosts share a name, ours or another peer's: their names and addresses, and the fix.
   std::optional<std::string> name_collision;
   PeerName colliding_name{};             // that name, while there is a collision
+  bool yielded = false;                  // see MachineState
   std::vector<PeerName> struck_on_roll;  // revoked, but on the member list
   bool revoked = false;                  // this host, as others say
   bool undone = false;                   // see SecretStatus

@@ -19,6 +19,7 @@ enum class Tag : std::uint8_t {
   trust = 9,       // on links of version 3: the proof of a secret, before they are open
   suspicion = 10,  // only to peers that advertise `watch1`
   next_key = 11,   // only to peers that advertise `rekey1`
+  yield = 12,      // only to peers that advertise `moved1`: their original is alive
 };
 
 }  // namespace weft::gossip

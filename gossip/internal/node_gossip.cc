@@ -99,6 +99,7 @@ bool Node::unicast(TimePoint now, Channel channel, PeerName destination, ByteVie
 
 void Node::on_message(PeerLink& link, ByteView message) {
   auto body = message.subspan(1);
+  link.rivals.on_message();
   switch (static_cast<Tag>(message.front())) {
     case Tag::heartbeat:
     case Tag::next_key:
@@ -119,6 +120,8 @@ void Node::on_message(PeerLink& link, ByteView message) {
       break;
     case Tag::suspicion:
       return on_suspicion(link, body);
+    case Tag::yield:
+      return on_yield_order(link);
     case Tag::trust:
       if (!link.stream->peer()) break;
       trust_.on_message(now_, link.theirs->name, body);

@@ -49,6 +49,7 @@ Introduction Node::introduction(const PeerLink& link) const {
           .ring_id = channels_.ring_id(),
           .replaces = config_.delta_gossip ? std::optional(link.replaces) : std::nullopt,
           .is_check = link.checks.known(),
+          .moved = config_.machine != MachineState::unchanged,
           .options = !link.outbound && config_.host_key ? config_.options : MeshOptions(),
           .standing = trust_.standing()};
 }

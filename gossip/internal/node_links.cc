@@ -45,6 +45,7 @@ std::optional<LinkId> Node::on_accept(TimePoint now, Endpoint local, Endpoint re
                                       Effects& out) {
   const EventScope event(*this, now, out);
   start();
+  if (yielded()) return std::nullopt;
   if (!accepts_.take(now, remote.ip)) {
     out.emplace_back(LogLine{LogLevel::debug, "mesh", "", remote.text(),
                              "connection not accepted: too many in a short time"});
@@ -242,6 +243,7 @@ std::optional<LinkEnding> Node::refuse(PeerLink& link, const Introduction& their
   if (refusal) {
     if (refusal->collision) {
       collision_ = {now_, refusal->reason, config_.name, {{link.remote.ip, theirs.nickname}}};
+      if (!theirs.moved && host_key() && link.stream->peer() == host_key()) yield_to_original(link);
     }
     const LinkCause cause = refusal->ourselves ? LinkCause::own_address : LinkCause::other;
     return LinkEnding{.reason = refusal->reason,
@@ -313,6 +315,11 @@ void Node::refuse_double(PeerLink& link, PeerLink& other) {
       {{link.remote.ip, link.theirs->nickname}, {other.remote.ip, other.theirs->nickname}}};
   // If the old process is gone, its host answers this with a reset.
   outbox_.send(other, Tag::heartbeat, {});
+  if (order_clone_out(link, other)) {
+    collision_.reset();
+    failed_inbound_.forget(link.remote.ip, link.theirs->name, link.theirs->nickname);
+    return close_link(link.id, {.reason = reason, .end = LinkEnd::duplicate});
+  }
   if (link.stream->peer())
     outbox_.send(link, Tag::trust, trust::write_message(trust::Refused{trust::Verdict::taken}));
   close_link(link.id, LinkEnding{.reason = reason, .cause = LinkCause::name_collision});

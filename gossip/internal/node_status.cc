@@ -181,7 +181,11 @@ MeshStatus Node::status(TimePoint now, Detail detail) const {
     const bool lasts = now - since >= kUnroutedShownAfter;
     if (lasts && !links_.table().contains(peer)) status.unrouted.push_back(peer);
   }
-  if (collision_ && now - collision_->at < kCollisionShownFor) {
+  status.yielded = yielded();
+  if (yielded()) {
+    status.name_collision = kYielded;
+    status.colliding_name = config_.name;
+  } else if (collision_ && now - collision_->at < kCollisionShownFor) {
     status.name_collision = collision_->text;
     status.colliding_name = collision_->name;
   } else if (trust_.name_taken()) {
@@ -193,6 +197,11 @@ MeshStatus Node::status(TimePoint now, Detail detail) const {
   status.undone = trust_.undone(now);
   status.forged_records = signing_.forged_count();
   return status;
+}
+
+bool Node::name_collides(TimePoint now) const {
+  return trust_.name_taken() || (collision_ && collision_->name == config_.name &&
+                                 now - collision_->at < kCollisionShownFor);
 }
 
 NodeLoad Node::load() const {

@@ -77,6 +77,8 @@ std::optional<TimePoint> Node::next_deadline() const {
 
 void Node::finish() {
   carry_out_trust();
+  while (yielded() && !links_.all().empty())
+    close_link(links_.all().begin()->first, {.reason = "this host is a clone"});
   while (const auto id = outbox_.take_overfull())
     close_link(*id, {.reason = "the peer does not read the data sent to it"});
   trust_.on_event_end();
@@ -196,6 +198,7 @@ void Node::tend_links() {
 }
 
 void Node::run_connector() {
+  if (yielded()) return;
   connector_ran_at_ = now_;
   const auto discovery_at = timers_.at(Timer::discovery);
   if (!discovery_at || *discovery_at <= now_) {

@@ -425,6 +425,7 @@ void Daemon::on_upkeep() {
   peer_->forget_settled_conflicts(loop_.now());
   engine_->with_peer([this](TimePoint, auto& out) { peer_->keep_nicknames(out); });
   keep_neighbors();
+  keep_machine();
   engine_->review_relays();
   const bool revoked = peer_->node().revoked();
   route_table_.withdraw(revoked);

@@ -135,6 +135,7 @@ class Daemon final : public Control {
   void submit(ipam::RequestId id, ipam::Request request, IpamCallback done);
   bool is_nickname_reserved(PeerName guest, const std::string& wanted) const;
   void keep_neighbors();
+  void keep_machine();
   void on_ring_change();
   void watch_host();
   void watch_ports();
@@ -148,6 +149,7 @@ class Daemon final : public Control {
   Identity identity_;
   std::unique_ptr<Store> store_;
   StoredState stored_;
+  MachineRecord machine_{stored_.machine, options_.machine_uuid, options_.confirmed_machine};
   crypto::SodiumRng rng_;
   io::EventLoop loop_;
   TimePoint started_ = loop_.now();

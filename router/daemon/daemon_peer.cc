@@ -45,6 +45,7 @@ peer::PeerConfig Daemon::peer_config() {
   config.node.http_proxy = options_.http_proxy.has_value();
   config.node.rekey_interval = options_.rekey_interval;
   config.node.answers_ping = true;
+  config.node.machine = machine_.state();
   config.node.options = mesh_options(options_);
   config.node.guest_checks = {.wall = [this] { return loop_.wall_offset(); },
                               .is_reserved = std::bind_front(&Daemon::is_nickname_reserved, this)};
@@ -128,6 +129,19 @@ void Daemon::keep_neighbors() {
       if (relayed.direct) peer_->on_direct_path(now, relayed.peer);
     }
   });
+}
+
+void Daemon::keep_machine() {
+  const gossip::Node& node = peer_->node();
+  const TimePoint now = loop_.now();
+  machine_.on_mesh(now, {.connected = node.load().connections != 0,
+                         .collides = node.name_collides(now),
+                         .yielded = node.yielded()});
+  const StoredMachine& record = machine_.to_store();
+  if (std::exchange(stored_.machine, record) == record) return;
+  state_.set(StateWriter::Setting::machine,
+             [record](Store& store) { return store.set_machine(record); });
+  if (machine_.state() == gossip::MachineState::unchanged) peer_->adopt_machine();
 }
 
 trust::JoinState Daemon::join_state() const {

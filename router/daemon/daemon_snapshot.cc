@@ -96,6 +96,8 @@ Snapshot Daemon::observed(gossip::Detail detail) const {
   s.forwarding_off = network_.forwarding_off();
   s.mapping = mapping_of(options_);
   s.state_problem = state_.trouble();
+  s.machine_uuid = options_.machine_uuid;
+  s.on_node = options_.on_node;
   s.awaits_invitation = options_.awaits_invitation;
   s.awaits_membership = join_state() == trust::JoinState::invited;
   if (routes_) s.routes = routes_->status();
@@ -160,8 +162,7 @@ void Daemon::add_own_conditions(Conditions& out) const {
   for (std::string& text : open_secrets(options_))
     out.push_back(Condition::advice("password-readable"_code, std::move(text)));
   // In a cluster, encryption is on unless the operator has switched it off.
-  if (!encrypts() && !options_.awaits_invitation &&
-      std::getenv("KUBERNETES_SERVICE_HOST") == nullptr) {
+  if (!encrypts() && !options_.awaits_invitation && !options_.on_node) {
     out.push_back(
         Condition::advice("no-password"_code,
                           "this host has no password, so traffic is not encrypted, and any machine "

@@ -10,9 +10,12 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/http/http_text.h"
+#include "base/os/file.h"
 #include "base/os/root_helper.h"
 #include "base/os/unique_fd.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "base/version.h"
 #include "ipam-crdt/ring_wire.h"
 #include "router/daemon/control/log.h"
@@ -47,6 +50,9 @@ Environment environment() {
   if (::gethostname(name.data(), name.size() - 1) == 0) env.host_name = name.data();
   env.weave_password = take_variable("WEAVE_PASSWORD");
   env.weave_password_old = take_variable("WEAVE_PASSWORD_OLD");
+  // Only root can read it.
+  env.machine_uuid = lower_case(trim(os::text_or_empty("/sys/class/dmi/id/product_uuid")));
+  env.on_node = std::getenv("KUBERNETES_SERVICE_HOST") != nullptr;
   return env;
 }
 

@@ -111,6 +111,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   }
   // The addresses that must be kept off the overlay: see ipam::Allocator::denied().
   const std::set<Ipv4Addr>& denied() const { return denied_; }
+  void adopt_machine() { node_.adopt_machine(); }
   void set_runtime_block(IpRange block) {
     if (allocator_) allocator_->set_runtime_block(block);
   }

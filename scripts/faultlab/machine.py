@@ -8,6 +8,7 @@ import shlex
 import shutil
 import subprocess
 import time
+import uuid
 
 from netlab import netns, privileges
 from netlab.host import Host
@@ -72,6 +73,8 @@ class Machine:
         shutil.rmtree(f"{self.host.folder}/run", ignore_errors=True)
         netns.add(self.ns)
         self.host.make()
+        # Each boot is on other hardware, so a host that is mistaken for a clone stays away.
+        self.host.set_machine_uuid(str(uuid.uuid4()))
 
     def power_off(self) -> None:
         netns.delete(self.ns)

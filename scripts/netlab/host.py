@@ -30,6 +30,16 @@ echo ready >&3
 exec 3>&-
 while :; do sleep 3600 & wait; done
 """
+# The real machine may have no directory dmi, so all of /sys/class is replaced.
+MACHINE_UUID = """\
+if ! mountpoint -q /sys/class; then
+  mkdir -p "$1/net" "$1/dmi/id"
+  mount --bind /sys/class/net "$1/net"
+  mount --rbind "$1" /sys/class
+fi
+echo "$2" >/sys/class/dmi/id/product_uuid
+chmod 400 /sys/class/dmi/id/product_uuid
+"""
 
 
 class Host:
@@ -49,6 +59,10 @@ class Host:
             file.write(INIT)
         env = dict(os.environ, LAB_HOST_DIR=self.folder)
         self.record["holder"] = netns.make_holder(self.ns, self.name, file.name, env)
+
+    def set_machine_uuid(self, uuid):
+        """As the firmware would report it, until the host is made again."""
+        netns.sh(*self.command("sh", "-ec", MACHINE_UUID, "sh", f"{self.folder}/sys-class", uuid))
 
     def command(self, *argv):
         """An argv that runs a command in all namespaces of this host, in the same folder."""

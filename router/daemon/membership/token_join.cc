@@ -158,7 +158,9 @@ Result<Options, Failure> with_adopted_options(const Options& configured,
   }
   if (!flags.empty()) {
     arguments.insert(std::ranges::find(arguments, "--"), flags.begin(), flags.end());
-    auto parsed = parse_options(arguments, {.host_name = configured.nickname});
+    auto parsed = parse_options(arguments, {.host_name = configured.nickname,
+                                            .machine_uuid = configured.machine_uuid,
+                                            .on_node = configured.on_node});
     if (!parsed) {
       return Failure{"this host's options do not fit the mesh's (" + join(flags, " ") +
                      "): " + std::string(trim(parsed.error().text))};

@@ -262,6 +262,11 @@ void declare_mesh(CLI::App& app, Options& options, GivenTexts& given) {
       ->type_name("HOST[:PORT]");
 }
 
+bool is_uuid(std::string_view text) {
+  constexpr std::size_t kUuidSize = 36;
+  return text.size() == kUuidSize && text.find_first_not_of("0123456789abcdef-") == text.npos;
+}
+
 void declare_host(CLI::App& app, Options& options) {
   add_number(app, "--mtu", "BYTES",
              "MTU of the bridge and containers; 0 derives it from the underlay", options.mtu,
@@ -292,6 +297,13 @@ void declare_host(CLI::App& app, Options& options) {
       })
       ->type_name("PREFIX")
       ->default_str(options.db_prefix);
+  add(app, "--confirm-move", "Adopt the state on the machine with this UUID, although it has moved",
+      [&options](const std::string& text) -> Result<void, Failure> {
+        options.confirmed_machine = lower_case(text);
+        if (text.empty() || is_uuid(options.confirmed_machine)) return {};
+        return Failure{"must be the UUID that weave status prints, not " + in_quotes(text)};
+      })
+      ->type_name("UUID");
   app.add_flag("--no-masq-local", options.no_masq_local,
                "Do not masquerade traffic to addresses allocated on this host");
   add_number(app, "--route-table", "TABLE",

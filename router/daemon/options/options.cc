@@ -168,6 +168,8 @@ Result<void, Failure> check_mesh(const GivenTexts& given, const Environment& env
   }
   if (options.extra_port == options.port) return Failure{"--extra-port must differ from --port"};
   options.nickname = given.nickname.empty() ? environment.host_name : given.nickname;
+  options.machine_uuid = environment.machine_uuid;
+  options.on_node = environment.on_node;
   options.discovery = !given.no_discovery;
   options.rekey_interval = std::chrono::seconds(given.rekey_interval);
   if (options.http_addr.empty() && !options.print_peer_name) {

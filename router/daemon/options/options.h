@@ -98,6 +98,9 @@ struct Options {
   std::uint32_t route_table = 0;          // for a BGP daemon; 0: none
   bool expect_npc = false;                // weave-npc enforces NetworkPolicy beside us
   std::vector<std::string> peers;
+  std::string confirmed_machine;  // --confirm-move, in lowercase
+  std::string machine_uuid;       // see Environment
+  bool on_node = false;           // likewise
 
   // Options as given, without secrets, for the first log line: "port=6783 ipalloc-range=…".
   std::string summary;
@@ -108,6 +111,8 @@ struct Environment {
   std::string host_name;
   std::optional<std::string> weave_password;      // WEAVE_PASSWORD
   std::optional<std::string> weave_password_old;  // WEAVE_PASSWORD_OLD: accepted, too
+  std::string machine_uuid{};                     // in lowercase; empty: it cannot be read
+  bool on_node = false;                           // this is a pod of Kubernetes
 };
 
 // Whether the text is a peer to connect to. The error names it.

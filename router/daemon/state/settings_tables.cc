@@ -16,6 +16,16 @@ Result<> read_adopted(sqlite3* db, StoredState& state) {
   return {};
 }
 
+Result<> read_machine(sqlite3* db, StoredState& state) {
+  Statement row(db, "SELECT key, value FROM meta WHERE key IN ('machine', 'yielded')");
+  while (row.step()) {
+    if (row.text(0) == "machine") state.machine.uuid = row.text(1);
+    if (row.text(0) == "yielded") state.machine.yielded = row.text(1) == "yes";
+  }
+  if (row.failed()) return row.error();
+  return {};
+}
+
 bool put_adopted(sqlite3* db, const AdoptedOptions& options) {
   return run_all(
              db,

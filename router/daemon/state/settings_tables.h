@@ -9,6 +9,7 @@
 namespace weft::daemon {
 
 Result<> read_adopted(sqlite3* db, StoredState& state);
+Result<> read_machine(sqlite3* db, StoredState& state);
 // Both return false if a statement failed.
 bool put_adopted(sqlite3* db, const AdoptedOptions& options);
 bool put_exposed(sqlite3* db, const std::vector<Exposed>& exposed);

@@ -44,6 +44,7 @@ class StateWriter {
     hosts,
     http_proxy,
     living_claims,
+    machine,
     name_server,
     own_changes,
     revoked,

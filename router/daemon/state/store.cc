@@ -143,6 +143,7 @@ class Store::Core {
     if (!documents) return documents.error();
     state.documents = std::move(*documents);
     if (auto done = read_adopted(handle(), state); !done) return done.error();
+    if (auto done = read_machine(handle(), state); !done) return done.error();
     if (auto done = read_names(handle(), state); !done) return done.error();
     if (auto done = read_hosts(handle(), state); !done) return done.error();
     return state;
@@ -355,7 +356,7 @@ Result<> Store::renew_identity(PeerName name) {
   Writer(bytes).u48(name.value());
   sqlite3* db = core_->handle();
   return core_->transaction([&] {
-    return run_all(db, {"DELETE FROM meta WHERE key IN ('ring', 'revoked')",
+    return run_all(db, {"DELETE FROM meta WHERE key IN ('ring', 'revoked', 'machine', 'yielded')",
                         "DROP TABLE IF EXISTS identity", "DROP TABLE IF EXISTS known_hosts"}) &&
            erase_membership(db) && erase_config_document(db, trust::ConfigKind::roster) &&
            core_->apply(peer::StoreAddressBook{}) && core_->put_meta("peername", bytes);
@@ -415,6 +416,14 @@ Result<> Store::set_http_proxy(std::string_view url) {
 Result<> Store::set_revoked(bool revoked) {
   const std::string_view value = revoked ? "yes" : "no";
   return core_->transaction([&] { return core_->put_meta("revoked", as_bytes(value)); });
+}
+
+Result<> Store::set_machine(const StoredMachine& machine) {
+  const std::string_view yielded = machine.yielded ? "yes" : "no";
+  return core_->transaction([&] {
+    return core_->put_meta("machine", as_bytes(machine.uuid)) &&
+           core_->put_meta("yielded", as_bytes(yielded));
+  });
 }
 
 Result<> Store::set_weave_seen(std::int64_t wrote) {

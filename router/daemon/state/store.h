@@ -15,6 +15,7 @@
 #include "base/ip.h"
 #include "base/result.h"
 #include "crypto/host_key.h"
+#include "router/daemon/state/machine.h"
 #include "router/daemon/state/route_memory.h"
 #include "router/health/host_table.h"
 #include "router/peer/store_op.h"
@@ -77,6 +78,7 @@ struct StoredState {
   RouteMemory routes;
   Bytes own_changes;  // see trust::OwnChanges
   AdoptedOptions adopted;
+  StoredMachine machine;
 };
 
 class Store {
@@ -110,6 +112,7 @@ class Store {
   Result<> set_gateway();
   Result<> set_adopted(const AdoptedOptions& options);
   Result<> set_revoked(bool revoked);
+  Result<> set_machine(const StoredMachine& machine);
   Result<> set_weave_seen(std::int64_t wrote);
   // Addresses that were claimed for the interfaces that had them (living_claims.h).
   std::set<Ipv4Addr> living_claims() const;

@@ -5,6 +5,7 @@
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/link_format.h"
 #include "router/daemon/status/mesh_conditions.h"
+#include "router/daemon/status/node_advice.h"
 #include "router/daemon/status/routes_format.h"
 #include "router/daemon/status/rules_format.h"
 
@@ -187,6 +188,7 @@ Conditions diagnose(const Snapshot& snapshot) {
   add_host(snapshot, out);
   add_route_conditions(snapshot, out);
   add_access_rules_conditions(snapshot, out);
+  if (snapshot.on_node) adapt_to_node(out);
   return out;
 }
 

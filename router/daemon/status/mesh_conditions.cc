@@ -4,12 +4,14 @@
 #include <algorithm>
 #include <set>
 
+#include "gossip/clones.h"
 #include "gossip/link_problem.h"
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/hosts_format.h"
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/link_format.h"
 #include "router/daemon/status/link_quality.h"
+#include "router/daemon/status/node_advice.h"
 
 namespace weft::daemon {
 namespace {
@@ -45,6 +47,20 @@ std::string advice_on(gossip::RefusedSecret secret) {
              "join again";
   }
   return "";
+}
+
+Condition yielded_clone(const Snapshot& snapshot) {
+  const std::string uuid = printable(snapshot.machine_uuid);
+  const std::string advice =
+      snapshot.on_node
+          ? "To join as a new node, " + std::string(kResetNode) +
+                ". To take the original's place, shut that down for good, and add --confirm-move=" +
+                uuid + " to the chart value env.EXTRA_ARGS"
+          : "To join as a new host, run weave reset --copy, then weave join. To take the "
+            "original's place, shut that down for good, set confirm-move = \"" +
+                uuid + "\" in weaver.conf, and restart weaver";
+  return Condition::problem("name-collision"_code, gossip::kYielded + (". " + advice),
+                            snapshot.mesh.name.text());
 }
 
 void add_membership(const Snapshot& snapshot, Conditions& out) {
@@ -396,6 +412,8 @@ bool may_be_vanishing(const Snapshot& snapshot, const health::Host& host) {
 }
 
 void add_mesh_conditions(const Snapshot& snapshot, Conditions& out) {
+  // All other hosts are unreachable then, and the advice for that would be wrong.
+  if (snapshot.mesh.yielded) return out.push_back(yielded_clone(snapshot));
   add_membership(snapshot, out);
   add_join_policy(snapshot, out);
   const bool waits_for_links = add_links(snapshot, out);

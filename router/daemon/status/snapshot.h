@@ -165,6 +165,8 @@ struct Snapshot {
   std::string state_problem;                     // why the state is not stored; empty: it is
   bool awaits_membership = false;   // it encrypts without a password, and is no member yet
   bool awaits_invitation = false;   // see Options
+  bool on_node = false;             // likewise
+  std::string machine_uuid;         // likewise
   std::vector<health::Host> hosts;  // of the whole mesh, ordered by name
   std::vector<health::CutVertex> cut_vertices;
   Conditions conditions;  // of this host

@@ -64,6 +64,7 @@ struct HostOptions {
   std::optional<std::uint64_t> key{};  // the same one, the same host key; none: a new one
   trust::StoredTrust stored{};         // from an earlier run
   bool pairs = false;                  // see NodeConfig
+  MachineState machine = MachineState::unchanged;
 };
 
 inline Endpoint address_of(unsigned host, std::uint16_t port = 6783) {
@@ -91,7 +92,8 @@ struct Host {
                       .trusted_subnets = options.trusted,
                       .overlays = options.overlays,
                       .delta_gossip = options.delta,
-                      .pairs = options.pairs};
+                      .pairs = options.pairs,
+                      .machine = options.machine};
     for (const auto& password : {options.password, options.older_password}) {
       if (!password.empty()) config.secrets.emplace_back(password);
     }

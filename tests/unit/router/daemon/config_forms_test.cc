@@ -63,6 +63,7 @@ const std::vector<Row> kRows{
     {"service-range", "10.96.0.0/16,fd96::/112"},
     {"no-masquerade", "192.168.2.0/24,fd00:2::/64"},
     {"routes", "192.168.2.0/24 via h1"},
+    {"confirm-move", "6f1c0d2e-58a4-4b7e-9c31-0a5d7e2f8b46"},
     {"expect-npc", "true"},
     {"no-fastdp", "true"},
     {"no-big-tcp", "true"},
