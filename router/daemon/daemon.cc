@@ -271,6 +271,7 @@ Daemon::End Daemon::run() {
   const io::HangUp hang_up(loop_,
                            [](const std::string& what) { log(LogLevel::info, "main", what); });
   loop_.run();
+  keep_machine();
   health_->on_stop();
   if (routes_) routes_->on_stop();
   return end_;
@@ -433,8 +434,11 @@ void Daemon::on_upkeep() {
     state_.set(StateWriter::Setting::revoked,
                [revoked](Store& store) { return store.set_revoked(revoked); });
   }
-  replace_denied_bridge_address(loop_.now(), *this, *peer_, network_.exposed(),
-                                mapping_of(options_));
+  // Elsewhere, the operator chose the address, and other machines may have routes to it.
+  if (options_.on_node || peer_->node().members().guests().is_ephemeral(identity_.name)) {
+    replace_denied_bridge_address(loop_.now(), *this, *peer_, network_.exposed(),
+                                  mapping_of(options_));
+  }
   const auto& token = peer_->node().members().token();
   if (token && ready_ && has_other_token(options_, *token, stored_.targets) && state_.writable())
     restart();

@@ -129,6 +129,7 @@ class Daemon final : public Control {
   void open_ipv6_if_asked();
   void settle_after_weave();
   void claim_bridge_addresses();
+  bool has_denied_gateway() const;
   void start_names();
   Result<void, Failure> start_routes();
   void start_access_rules();

@@ -21,6 +21,7 @@
 #include "router/daemon/edges/packet_driver.h"
 #include "router/daemon/edges/pinger.h"
 #include "router/daemon/health_monitor.h"
+#include "router/daemon/membership/bridge_address.h"
 #include "router/daemon/membership/lease_guard.h"
 #include "router/daemon/routes/mesh_routes.h"
 #include "router/host/linux/tcp_sockets.h"
@@ -207,11 +208,7 @@ Result<void, Failure> Daemon::start_routes() {
   std::vector<std::uint16_t> udp_ports{options_.port};
   if (edges_.direct_port != 0) udp_ports.push_back(edges_.direct_port);
   const auto is_closed = [this] {
-    const auto is_denied = [this](const Exposed& own) {
-      return peer_->denied().contains(own.address.addr());
-    };
-    return lease_->fenced() || (access_ && access_->closed()) ||
-           std::ranges::any_of(network_.exposed(), is_denied);
+    return lease_->fenced() || (access_ && access_->closed()) || has_denied_gateway();
   };
   routes_ = std::make_unique<MeshRoutes>(MeshRoutes::Parts{.options = options_,
                                                            .loop = loop_,
@@ -257,6 +254,18 @@ const ipam::AllocatorConfig& Daemon::ipam_config() const {
 ipam::RequestId Daemon::ask(ipam::Request request, IpamCallback done) {
   const ipam::RequestId id{++last_request_};
   const auto* allocate = std::get_if<ipam::Allocate>(&request);
+  if (allocate != nullptr && options_.on_node && allocate->owner != kNextExposeIdent) {
+    const ipam::effect::Refused no_gateway{
+        .reason = "the pods' gateway address belongs to another node: see weave status"};
+    if (has_denied_gateway()) {
+      loop_.post([no_gateway, done = std::move(done)] { done(no_gateway); });
+      return id;
+    }
+    // The gateway's claim may be denied while this request waits for the ring.
+    done = [this, no_gateway, done = std::move(done)](const ipam::Outcome& outcome) {
+      done(has_denied_gateway() ? no_gateway : outcome);
+    };
+  }
   if (allocate == nullptr || allocate->owner == kExposeIdent || !access_ || !access_->closed()) {
     submit(id, std::move(request), std::move(done));
     return id;
@@ -277,6 +286,12 @@ void Daemon::submit(ipam::RequestId id, ipam::Request request, IpamCallback done
       [&](TimePoint now, auto& out) { peer_->on_request(now, id, std::move(request), out); });
 }
 
+bool Daemon::has_denied_gateway() const {
+  return std::ranges::any_of(network_.exposed(), [this](const Exposed& own) {
+    return peer_->denied().contains(own.address.addr());
+  });
+}
+
 void Daemon::claim_bridge_addresses() {
   if (!options_.ipam) return;
   const auto claim = [this](std::string_view owner, Cidr address) {
@@ -290,8 +305,7 @@ void Daemon::claim_bridge_addresses() {
                 if (refused == nullptr) return;
                 log(LogLevel::warning, "ipam",
                     "the bridge's address " + address.text() +
-                        " cannot be claimed: " + refused->reason +
-                        "; run 'weave hide' and 'weave expose --no-forward' to get another");
+                        " cannot be claimed: " + refused->reason + "; see weave status");
               });
   };
   for (const Exposed& e : network_.exposed())

@@ -12,9 +12,6 @@
 namespace weft::daemon {
 namespace {
 
-// It finds the new address, because a holder is allocated only one in each subnet.
-constexpr const char* kNextExposeIdent = "weave:expose-next";
-
 struct BridgeMove {
   Control& control;
   const peer::Peer& peer;
@@ -76,9 +73,8 @@ void replace_denied_bridge_address(TimePoint now, Control& control, const peer::
   const ipam::OwnedMap& owned = control.owned();
   if (owned.contains(kNextExposeIdent))  // after a crash
     (void)control.ask(ipam::Release{.owner = kNextExposeIdent}, [](const ipam::Outcome&) {});
-  if (owned.size() != 1 || owned.begin()->first != kExposeIdent ||
-      !peer.node().members().guests().is_ephemeral(peer.node().name()) ||
-      !peer.why_barred(now).empty() || peer.allocator()->load().allocates != 0)
+  if (owned.size() != 1 || owned.begin()->first != kExposeIdent || !peer.why_barred(now).empty() ||
+      peer.allocator()->load().allocates != 0)
     return;
   for (const Cidr address : owned.begin()->second) {
     if (!peer.denied().contains(address.addr())) continue;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// An ephemeral host that returns may find its bridge's address in use. Without containers, whose
-// gateway it would be, the bridge can take another address.
+// An ephemeral host that returns may find its bridge's address in use, and so may a node whose
+// state was deleted. Without containers, whose gateway it would be, the bridge can take another
+// address.
 #pragma once
 
 #include <vector>
@@ -14,6 +15,9 @@ class Peer;
 }
 
 namespace weft::daemon {
+
+// Finds the new address, because a holder is allocated only one in each subnet.
+inline constexpr const char* kNextExposeIdent = "weave:expose-next";
 
 // Call it every few seconds. The old address is released last, and each step follows from the
 // stored state, so a crash loses neither the address nor its DNS names. `control` and `peer`
