@@ -187,6 +187,7 @@ int Agent::run() {
     loop_.run();
   }
   loop_.run_for(Duration{0});  // deliver a signal that was taken, but not reported yet
+  if (is_state_foreign_ && !leave_cluster()) exit_code_ = 1;
   const int exit_code = exit_code_;
   if (exit_code != 0 && !elector_.another_would_serve()) report_exit();
   return exit_code;
@@ -250,7 +251,10 @@ void Agent::start_machines(PeerName own) {
                 Seed::Stored{.ring = state_.ring,
                              .listed_in = state_.listed_in,
                              .from_weave = state_.from_weave,
-                             .listed_by_weave = state_.listed_by_weave},
+                             .listed_by_weave = state_.listed_by_weave,
+                             .cluster = state_.cluster,
+                             .is_doubtful = !elector_.fresh() && state_.is_doubtful(authority_of(
+                                                                     options_.cluster.ca_file))},
                 rng_, machines_.ids());
   machines_.add(*seed_);
   if (launch.needs_service_range)
@@ -280,6 +284,40 @@ void Agent::on_seed_decided(const SeedDecided& decided) {
     password_.ask();
   }
   launch_if_settled();
+}
+
+void Agent::on_state_confirmed(const std::string& cluster) {
+  AgentState state = state_;
+  if (!cluster.empty()) state.cluster = cluster;
+  state.authority = authority_of(options_.cluster.ca_file);
+  store(state);
+  is_state_confirmed_ = true;
+  start_reclaim();
+}
+
+// It enters this node into the cluster's list of peers, which would make a foreign state count as
+// this cluster's.
+void Agent::start_reclaim() {
+  if (own_ && is_state_confirmed_ && !reclaim()) mesh_.start_reclaim(*own_, loop_.wall_offset());
+}
+
+void Agent::on_foreign_state() {
+  if (std::exchange(stopping_, true)) return;
+  is_state_foreign_ = true;
+  supervisor_.stop();
+}
+
+bool Agent::leave_cluster() {
+  const auto gone = remove_bridge_addresses(options_.launch.bridge,
+                                            {IpNet::all(Family::ipv4), IpNet::all(Family::ipv6)});
+  const auto moved = gone ? state_file_.leave_cluster() : Result<std::string>(gone.error());
+  const std::string found = "this node's state belongs to another cluster";
+  log_(moved ? line(LogLevel::warning, "main",
+                    found + ": moved it to " + *moved + ", and starting as a new peer")
+             : line(LogLevel::error, "main",
+                    found + ", but cannot be set aside: " + to_string(moved.error()) +
+                        "; delete /var/lib/weave on the node, and reboot it"));
+  return moved.has_value();
 }
 
 void Agent::on_takeover_news(const TakeoverDecision& decision, bool turned) {
@@ -333,7 +371,9 @@ bool Agent::discard_state() {
   state_file_.set_aside();
   state_ = AgentState{.served = state_.served,
                       .from_weave = state_.from_weave,
-                      .service_ranges = state_.service_ranges};
+                      .service_ranges = state_.service_ranges,
+                      .cluster = state_.cluster,
+                      .authority = state_.authority};
   return true;
 }
 
@@ -362,7 +402,8 @@ void Agent::launch() {
       {.path = options_.weaver, .arguments = current_arguments(), .environment = environment_});
   mesh_probe_.start(stored);
   (*seed_)->on_launched(loop_.now());
-  mesh_.start_reclaim(*own, loop_.wall_offset());
+  own_ = own;
+  start_reclaim();
 }
 
 void Agent::on_daemon_up() {

@@ -40,6 +40,8 @@ class Agent {
 
   // Runs until another is to serve or weaver is given up. Returns the exit code.
   int run();
+  // After run(): the state of another cluster was set aside, so a new Agent must take over.
+  bool starts_over() const { return is_state_foreign_ && exit_code_ == 0; }
 
   // For the status pages.
   const AgentOptions& options() const { return options_; }
@@ -80,6 +82,10 @@ class Agent {
   void start_machines(PeerName own);
   void on_takeover_news(const TakeoverDecision& decision, bool turned);
   void on_seed_decided(const SeedDecided& decided);
+  void on_state_confirmed(const std::string& cluster);
+  void on_foreign_state();
+  bool leave_cluster();
+  void start_reclaim();
   void on_service_ranges();
   std::vector<std::string> current_arguments() const;
   void launch_if_settled();
@@ -125,6 +131,9 @@ class Agent {
   std::optional<SeedDecided> seeding_;
   std::string identity_;          // of weaver; empty: not known, or it has none
   std::string password_trouble_;  // as last reported
+  std::optional<PeerName> own_;   // of the weaver that was started
+  bool is_state_confirmed_ = false;
+  bool is_state_foreign_ = false;
   bool launched_ = false;
   bool stopping_ = false;
   // Why pods are not served, for long enough to set the node's condition; empty: they are.

@@ -24,6 +24,9 @@ void Agent::on_effect(const Effect& effect) {
     return of_policies(synced->resource) ? policies_.on_synced() : mesh_.on_synced();
   }
   if (const auto* decided = std::get_if<SeedDecided>(&effect)) return on_seed_decided(*decided);
+  if (const auto* confirmed = std::get_if<StateConfirmed>(&effect))
+    return on_state_confirmed(confirmed->cluster);
+  if (std::holds_alternative<StateIsForeign>(effect)) return on_foreign_state();
   if (const auto* listed = std::get_if<StoreListed>(&effect)) {
     AgentState state = state_;
     state.listed_in = listed->config_map_uid;
@@ -82,7 +85,7 @@ void Agent::ask_report() {
 }
 
 void Agent::on_report(const std::optional<std::string>& text) {
-  if (!text || !reclaim()) return;
+  if (!text || !own_) return;
   auto report = parse_report(*text);
   if (!report) {
     return log_(line(LogLevel::warning, "reclaim",

@@ -65,8 +65,11 @@ int main(int argc, char** argv) {
     if (const int status = kube::preflight(options, environment, log); status != 0) return status;
   }
   return elector.run([&] {
-    io::EventLoop loop;
-    kube::Agent agent(loop, options, environment, elector, log);
-    return agent.run();
+    for (;;) {
+      io::EventLoop loop;
+      kube::Agent agent(loop, options, environment, elector, log);
+      const int exit_code = agent.run();
+      if (!agent.starts_over()) return exit_code;
+    }
   });
 }

@@ -19,10 +19,12 @@ int preflight(const AgentOptions& options, std::vector<std::string> environment,
     return status;
   };
   const LaunchSettings& launch = options.launch;
+  const AgentState state = StateFile(launch.db_prefix).load();
+  // The settings need not fit the state of another cluster, which the agent will set aside.
+  if (state.is_doubtful(authority_of(options.cluster.ca_file))) return 0;
   std::vector<std::string> passwords = mounted_passwords(options.password_file, log);
   if (passwords.empty() && !launch.has_password && !options.password_secret.empty()) {
     passwords = stored_passwords(password_history_file(launch.db_prefix)).accepted();
-    const AgentState state = StateFile(launch.db_prefix).load();
     if (passwords.empty() && state.served && !state.from_weave)
       return refuse(1, missing_secret_text(options.password_secret, options.name_space));
   }

@@ -4,9 +4,12 @@
 #include <filesystem>
 
 #include "base/os/file.h"
+#include "base/text.h"
+#include "crypto/hash.h"
 #include "ipam-crdt/boltdb.h"
 #include "ipam-crdt/weave_db.h"
 #include "plugin/kube/core/json_text.h"
+#include "plugin/kube/host/leftovers.h"
 
 namespace weft::kube {
 namespace {
@@ -21,6 +24,11 @@ constexpr const char* kOurs = kStates[0];
 constexpr const char* kWeaves = kStates[3];
 
 }  // namespace
+
+std::string authority_of(const std::string& ca_file) {
+  const std::string text = os::text_or_empty(ca_file);
+  return text.empty() ? "" : to_hex(crypto::sha256(as_bytes(text)).reveal());
+}
 
 StateFile::StateFile(std::string db_prefix)
     : db_prefix_(std::move(db_prefix)), path_(db_prefix_ + "weft-kube.json") {}
@@ -54,7 +62,10 @@ AgentState StateFile::load() const {
                    .listed_in = text_of(*json, "listedIn"),
                    .from_weave = flag_of(*json, "fromWeave"),
                    .listed_by_weave = listed,
-                   .service_ranges = text_of(*json, "serviceRanges")};
+                   .service_ranges = text_of(*json, "serviceRanges"),
+                   // Weave may have made the node a member of another cluster, with running pods.
+                   .cluster = weave_ran_since() ? "" : text_of(*json, "cluster"),
+                   .authority = text_of(*json, "authority")};
   for (const Json& node : array_of(*json, "remoteNodes")) {
     if (node.is_string()) state.remote_nodes.insert(node.get<std::string>());
   }
@@ -74,7 +85,8 @@ Result<> StateFile::store(const AgentState& state) const {
   }
   const Json json = {{"served", state.served},      {"ring", state.ring},
                      {"listedIn", state.listed_in}, {"fromWeave", state.from_weave},
-                     {"remoteNodes", remote},       {"serviceRanges", state.service_ranges}};
+                     {"remoteNodes", remote},       {"serviceRanges", state.service_ranges},
+                     {"cluster", state.cluster},    {"authority", state.authority}};
   return os::replace_file(path_, print(json) + "\n", {.mode = kMode});
 }
 
@@ -83,6 +95,30 @@ void StateFile::set_aside() const {
   for (const char* name : kStates)
     fs::rename(db_prefix_ + name, db_prefix_ + "reclaimed-" + name, failed);
   fs::remove(path_, failed);
+}
+
+// Our own file goes last, so that an interrupted move is repeated.
+Result<std::string> StateFile::leave_cluster() const {
+  std::error_code failed;
+  const std::vector<std::string> copies = earlier_clusters(db_prefix_);
+  fs::remove_all(copies.back(), failed);
+  for (std::size_t i = copies.size() - 1; i > 0; --i)
+    fs::rename(copies[i - 1], copies[i], failed);
+  const fs::path directory = copies.front();
+  fs::create_directory(directory, failed);
+  if (!failed) fs::permissions(directory, fs::perms::owner_all, failed);
+  if (failed) return Error{Errc::system, failed.value(), "cannot create a directory"};
+  std::vector<std::string> names(std::begin(kStates), std::end(kStates));
+  names.insert(names.end(), {"weft-kube.passwords", "weft-kube.json"});
+  for (const std::string& name : names) {
+    const fs::path file = db_prefix_ + name;
+    fs::rename(file, directory / file.filename(), failed);
+    if (failed && failed != std::errc::no_such_file_or_directory)
+      return Error{Errc::system, failed.value(), "cannot move a file"};
+  }
+  os::sync_directory(directory);
+  os::sync_directory(directory.parent_path());
+  return directory.string();
 }
 
 }  // namespace weft::kube

@@ -19,8 +19,19 @@ struct AgentState {
   bool listed_by_weave = false;
   std::set<std::string> remote_nodes{};  // whose InternalIP cannot be reached from here
   std::string service_ranges{};          // see ServiceRangePoll
+  std::string cluster{};                 // see ClusterId; empty: not known
+  std::string authority{};               // authority_of() that cluster, when it was last confirmed
+
+  // A new cluster has a new certificate authority, which shows without the API server. It is no
+  // proof, because a cluster may also replace its own.
+  bool is_doubtful(const std::string& present_authority) const {
+    return !cluster.empty() && !present_authority.empty() && authority != present_authority;
+  }
   friend bool operator==(const AgentState&, const AgentState&) = default;
 };
+
+// A hash of the file with the API server's CA certificates; empty if there is none.
+std::string authority_of(const std::string& ca_file);
 
 class StateFile {
  public:
@@ -32,6 +43,8 @@ class StateFile {
   Result<> store(const AgentState& state) const;
   // Puts weaver's state and ours aside, so that weaver starts as a new peer.
   void set_aside() const;
+  // Moves all that belongs to a cluster into a new directory, and returns its path.
+  Result<std::string> leave_cluster() const;
   const std::string& path() const { return path_; }
 
  private:

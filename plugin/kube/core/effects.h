@@ -84,6 +84,14 @@ struct SeedDecided {
   std::string reason;  // for the log
 };
 
+// The stored state belongs to this cluster, so the node may enter its list of peers.
+struct StateConfirmed {
+  std::string cluster;  // keep that on disk, for Seed::Stored; empty: it cannot be read
+};
+// The stored state belongs to another cluster: stop the daemon, set the state aside, and start
+// over.
+struct StateIsForeign {};
+
 // A warning for the node's Events, emitted once. The log has it already.
 struct Tell {
   std::string reason;  // EventText::reason
@@ -91,7 +99,8 @@ struct Tell {
 };
 
 using Effect = std::variant<Send, Cancel, Upsert, Deleted, Synced, Connect, Forget, RemovePeer,
-                            Admit, WantReport, StoreListed, SeedDecided, Tell, LogLine>;
+                            Admit, WantReport, StoreListed, SeedDecided, StateConfirmed,
+                            StateIsForeign, Tell, LogLine>;
 using Effects = std::vector<Effect>;
 
 }  // namespace weft::kube

@@ -81,10 +81,11 @@ Seed::Seed(Config config, Stored stored, Rng& rng, RequestIds& ids)
     : config_(std::move(config)),
       stored_(std::move(stored)),
       rng_(rng),
-      object_(config_map_address(config_), rng, ids) {}
+      object_(config_map_address(config_), rng, ids),
+      cluster_(rng, ids) {}
 
 void Seed::start(TimePoint now, Effects& out) {
-  if (stored_.ring || (!config_.forced_init.empty() && !may_refuse()))
+  if (!stored_.is_doubtful && (stored_.ring || (!config_.forced_init.empty() && !may_refuse())))
     give_up_at_ = now + config_.patience;
   check(now, out);
 }
@@ -107,6 +108,14 @@ bool Seed::was_removed(const Json& object) const {
   return list && !list->peers.empty() && !list->contains(config_.own.text());
 }
 
+// An older version may have used the state in this cluster, without noting the UID.
+bool Seed::is_foreign(const Json& object) const {
+  const std::string uid = cluster_.uid().value_or("");
+  if (uid.empty() || stored_.cluster.empty() || uid == stored_.cluster) return false;
+  const auto list = read_peer_list(object);
+  return !list || !list->contains(config_.own.text());
+}
+
 bool Seed::may_refuse() const {
   return !config_.range_fault.empty() && !decided_ && !stored_.ring && !stored_.listed_by_weave;
 }
@@ -116,7 +125,7 @@ bool Seed::refuses(const Json& object) const {
 }
 
 bool Seed::edit(Json& object) {
-  if (refuses(object)) return false;
+  if (!cluster_.uid() || is_foreign(object) || refuses(object)) return false;
   auto record = read_seed(object, config_.range);
   if (!record) return false;
   if (*record) {
@@ -135,7 +144,16 @@ bool Seed::edit(Json& object) {
   return true;
 }
 
-void Seed::on_record(const Json& object, Effects& out) {
+void Seed::on_record(TimePoint now, const Json& object, Effects& out) {
+  // Not earlier: an API server that is starting refuses all requests as forbidden.
+  if (!cluster_.uid()) return cluster_.ask(now, out);
+  if (is_foreign(object)) {
+    give_up_at_.reset();
+    out.emplace_back(StateIsForeign{});
+    return;
+  }
+  if (!cluster_.uid()->empty()) stored_.cluster = *cluster_.uid();
+  out.emplace_back(StateConfirmed{*cluster_.uid()});
   refused_ = refuses(object);
   if (refused_) return;
   auto record = read_seed(object, config_.range);
@@ -200,15 +218,18 @@ void Seed::on_ring(TimePoint now, bool known, Effects&) {
 }
 
 void Seed::on_response(TimePoint now, RequestId id, const HttpResponse& response, Effects& out) {
-  if (auto done = object_.on_response(now, id, response, out)) on_record(*done, out);
+  if (auto done = object_.on_response(now, id, response, out)) on_record(now, *done, out);
+  if (cluster_.on_response(now, id, response)) check(now, out);
 }
 
 void Seed::on_failure(TimePoint now, RequestId id, const Error& error, Effects& out) {
   object_.on_failure(now, id, error, out);
+  cluster_.on_failure(now, id);
 }
 
 void Seed::on_deadline(TimePoint now, Effects& out) {
   object_.on_deadline(now, out);
+  cluster_.on_deadline(now, out);
   if (give_up_at_ && now >= *give_up_at_) {
     decide(
         {.ipalloc_init = config_.forced_init.empty() ? std::string(kObserver) : config_.forced_init,
@@ -228,8 +249,8 @@ void Seed::on_deadline(TimePoint now, Effects& out) {
 }
 
 std::optional<TimePoint> Seed::next_deadline() const {
-  return earliest(earliest(object_.next_deadline(), give_up_at_),
-                  earliest(next_check_, ring_late_at_));
+  return earliest(earliest(object_.next_deadline(), cluster_.next_deadline()),
+                  earliest(give_up_at_, earliest(next_check_, ring_late_at_)));
 }
 
 }  // namespace weft::kube

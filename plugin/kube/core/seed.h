@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/ip.h"
+#include "plugin/kube/core/cluster_id.h"
 #include "plugin/kube/core/compare_and_swap.h"
 
 namespace weft::kube {
@@ -62,10 +63,14 @@ class Seed {
     std::string listed_in;    // StoreListed; empty: never
     bool from_weave = false;  // SeedDecided
     bool listed_by_weave = false;
+    std::string cluster{};  // StateConfirmed; empty: not known
+    // There are signs of another cluster, so the daemon must not start without the API server.
+    bool is_doubtful = false;
   };
   Seed(Config config, Stored stored, Rng& rng, RequestIds& ids);
 
-  // SeedDecided follows, once, unless the range is refused.
+  // SeedDecided follows, once, unless the range is refused or the state is foreign. StateConfirmed
+  // follows each check of the record; nothing is written before the first.
   void start(TimePoint now, Effects& out);
   // The daemon was started, so a ring is expected from now on.
   void on_launched(TimePoint now);
@@ -88,10 +93,11 @@ class Seed {
  private:
   void check(TimePoint now, Effects& out);
   bool edit(Json& object);
+  bool is_foreign(const Json& object) const;
   bool may_refuse() const;
   bool refuses(const Json& object) const;
   bool was_removed(const Json& object) const;
-  void on_record(const Json& object, Effects& out);
+  void on_record(TimePoint now, const Json& object, Effects& out);
   void heed_damage(bool damaged, bool readable, Effects& out);
   void warn(const char* reason, const std::string& text, Effects& out);
   void decide(SeedDecided decided, Effects& out);
@@ -100,6 +106,7 @@ class Seed {
   Stored stored_;
   Rng& rng_;
   CompareAndSwap object_;
+  ClusterId cluster_;
   bool decided_ = false;
   bool refused_ = false;
   bool ring_known_ = false;

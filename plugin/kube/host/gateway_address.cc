@@ -26,7 +26,8 @@ Result<> remove_bridge_addresses(const std::string& bridge, const std::vector<Ip
   const auto present = linux_net::link_addrs(*nl, link->index);
   if (!present) return present.error();
   for (const IpNet& address : *present) {
-    if (std::ranges::none_of(ranges, [&](const IpNet& r) { return r.contains(address.addr()); }))
+    if (address.addr().link_local() ||
+        std::ranges::none_of(ranges, [&](const IpNet& r) { return r.contains(address.addr()); }))
       continue;
     if (const auto gone = linux_net::delete_addr(*nl, link->index, address); !gone)
       return gone.error();

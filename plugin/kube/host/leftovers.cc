@@ -38,11 +38,21 @@ std::vector<std::string> leftovers(const HostPaths& places) {
     if (name.starts_with(prefix + "reclaimed-weft.db") || is_state_put_aside(name, prefix))
       out.push_back((fs::path(folder) / name).string());
   }
+  for (const std::string& directory : earlier_clusters(places.db_prefix)) {
+    for (const std::string& name : os::names_in(directory))
+      out.push_back((fs::path(directory) / name).string());
+    out.push_back(directory);
+  }
   out.push_back(folder + "/cni");  // the plugin's unfinished work; empty by now
   return out;
 }
 
 }  // namespace
+
+std::vector<std::string> earlier_clusters(const std::string& db_prefix) {
+  const std::string stem = db_prefix + "weft-kube.earlier-cluster.";
+  return {stem + "1", stem + "2", stem + "3"};
+}
 
 Result<std::vector<std::string>> remove_leftovers(const HostPaths& paths) {
   std::vector<std::string> removed;

@@ -21,4 +21,7 @@ struct HostPaths {
 // recognises it. Absent files are no error. Returns the removed paths.
 Result<std::vector<std::string>> remove_leftovers(const HostPaths& paths);
 
+// The directories for the state of the node's earlier clusters, the newest first.
+std::vector<std::string> earlier_clusters(const std::string& db_prefix);
+
 }  // namespace weft::kube

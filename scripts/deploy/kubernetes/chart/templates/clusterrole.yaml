@@ -21,6 +21,12 @@ rules:
   - apiGroups: [policy.networking.k8s.io]
     resources: [clusternetworkpolicies]
     verbs: [list, watch]
+{{- else }}
+  # Its UID tells whether a node's state belongs to this cluster.
+  - apiGroups: [""]
+    resources: [namespaces]
+    resourceNames: [kube-system]
+    verbs: [get]
 {{- end }}
 {{- if not .Values.serviceRanges | and .Values.forwardFrom }}
 {{- if join "," .Values.forwardFrom | ne "any" }}
