@@ -23,8 +23,14 @@ constexpr std::uint64_t kQuietSpread = 20;
 static_assert(std::chrono::seconds(kQuietLeast + kQuietSpread) < kWatchSilence);
 // Number of successive watches that were accepted and brought nothing, after which the list is read
 // again. A server restored from a backup may not know the version we wait for, and say nothing.
-// Refused watches do not count, or all agents would list all nodes whenever a server restarts.
 constexpr int kBarrenMax = 3;
+// After this many requests that reached no API server, the list is read again, because etcd may
+// have been restored meanwhile. Comparing versions would not show that: a restored etcd soon reuses
+// them. A single failure is more likely one of several servers that restarts.
+constexpr int kOutageAfter = 2;
+// The longest pause during an outage, so that its end is noticed within half a minute.
+constexpr std::chrono::seconds kOutagePause{8}, kOutageSpread{10};
+constexpr unsigned kFirstServerError = 500;
 // A watch that ends early by no more than this has still lasted as long as requested.
 constexpr std::chrono::seconds kEarlyMax{1};
 constexpr std::string_view kComponent = "kube";
@@ -70,7 +76,8 @@ void ListWatch::on_response(TimePoint now, RequestId id, const HttpResponse& res
     return give_up(now,
                    {.why = "listing: " + refusal_text(response.status, response.body) +
                            advice(response.status),
-                    .at_least = retry_after_of(response)},
+                    .at_least = retry_after_of(response),
+                    .is_outage = response.status >= kFirstServerError},
                    out);
   }
   auto page =
@@ -162,6 +169,7 @@ void ListWatch::finish_list(TimePoint now, Effects& out) {
   refilling_ = list_again_ && known_.size() < config_.objects_max && !refilling_;
   if (refilling_) return list_page(now, out);
   synced_ = true;
+  outage_count_ = 0;
   out.emplace_back(Synced{config_.resource});
   watch(now, out);
 }
@@ -189,6 +197,7 @@ void ListWatch::on_stream_open(TimePoint now, RequestId id, const HttpResponse& 
   deadline_ = now + kWatchSilence + kAnswerGrace;
   if (head.status == kOk) {
     opened_ = true;
+    outage_count_ = 0;
     if (!list_again_) last_error_.clear();
     return;
   }
@@ -200,7 +209,8 @@ void ListWatch::on_stream_open(TimePoint now, RequestId id, const HttpResponse& 
                                 advice(head.status),
            .then = expired ? Then::list : Then::watch,
            .level = expired ? LogLevel::info : LogLevel::warning,
-           .at_least = retry_after_of(head)},
+           .at_least = retry_after_of(head),
+           .is_outage = head.status >= kFirstServerError},
           out);
 }
 
@@ -276,9 +286,10 @@ void ListWatch::on_failure(TimePoint now, RequestId id, const Error& error, Effe
       page_limit_ /= 2;
       return list_page(now, out);
     }
-    return give_up(now, {.why = "listing: " + to_string(error)}, out);
+    return give_up(now, {.why = "listing: " + to_string(error), .is_outage = true}, out);
   }
-  give_up(now, {.why = "watching: " + to_string(error), .then = Then::watch}, out);
+  give_up(now, {.why = "watching: " + to_string(error), .then = Then::watch, .is_outage = true},
+          out);
 }
 
 void ListWatch::on_deadline(TimePoint now, Effects& out) {
@@ -304,12 +315,21 @@ void ListWatch::give_up(TimePoint now, const Trouble& trouble, Effects& out) {
   then_ = trouble.then;
   const bool barren = then_ == Then::watch && opened_ && !heard_;
   if (barren && ++barren_count_ >= kBarrenMax) then_ = Then::list;
+  if (trouble.is_outage) outage_count_ = std::min(outage_count_ + 1, kOutageAfter);
+  const bool in_outage = outage_count_ == kOutageAfter;
+  if (in_outage) then_ = Then::list;
   if (list_again_ && now >= *list_again_) then_ = Then::list;
   if (then_ == Then::list) barren_count_ = 0;
   // Start a list that failed half-way from the beginning: its continuation may be the fault.
   continue_.clear();
   lines_ = {};
-  const Duration wait = back_off_.next(rng_, trouble.at_least);
+  Duration wait = back_off_.next(rng_, trouble.at_least);
+  if (in_outage) {
+    const auto spread = rng_.below(static_cast<std::uint64_t>(Duration(kOutageSpread).count()));
+    wait =
+        std::min(wait, std::max<Duration>(kOutagePause, trouble.at_least.value_or(kOutagePause)) +
+                           Duration(static_cast<Duration::rep>(spread)));
+  }
   deadline_ = now + wait;
   note(trouble, wait, out);
 }

@@ -86,6 +86,7 @@ class ListWatch {
     Then then = Then::list;
     LogLevel level = LogLevel::warning;
     std::optional<std::chrono::seconds> at_least{};
+    bool is_outage = false;  // no API server has answered
   };
   void on_expired();
   void give_up(TimePoint now, const Trouble& trouble, Effects& out);
@@ -114,6 +115,7 @@ class ListWatch {
   bool refilling_ = false;               // the list is read again for them alone
   std::string last_error_, last_logged_;
   int barren_count_ = 0;  // accepted watches in a row that brought nothing
+  int outage_count_ = 0;  // requests without an API server since the last list or watch
   std::uint64_t failure_count_ = 0;
 };
 

@@ -113,12 +113,13 @@ struct Bench {
 
 }  // namespace
 
-TEST_CASE("list and watch: after an outage an expired watch lists at once, but not repeatedly") {
+TEST_CASE(
+    "list and watch: after many refusals an expired watch lists at once, but not repeatedly") {
   for (const bool in_stream : {false, true}) {
     Bench b;
     b.reach_watch();
     for (int i = 0; i < 8; ++i) {
-      b.fail(Errc::refused);
+      b.open(refusal(429));
       b.wait();
     }
     std::vector<seconds> waits;
@@ -379,16 +380,14 @@ TEST_CASE("list-watch: watch: three watches that are accepted and bring nothing 
   CHECK(b.lists());
 }
 
-TEST_CASE("list-watch: restart: however long a server is away, the watch goes on where it was") {
+TEST_CASE("list-watch: restart: after one failure, and any overload, the watch goes on") {
   Bench b;
   b.reach_watch();
   b.end(StreamEnd::cut_short);
   for (int i = 0; i < 30; ++i) {
     b.wait();
     REQUIRE(b.watches_from(11));
-    if (i % 3 == 0) b.fail(Errc::refused);
-    if (i % 3 == 1) b.open(refusal(429, seconds(1)));
-    if (i % 3 == 2) b.open(refusal(503));
+    i == 0 ? b.fail(Errc::refused) : b.open(refusal(429, seconds(1)));
   }
   b.wait();
   REQUIRE(b.watches_from(11));
@@ -396,6 +395,28 @@ TEST_CASE("list-watch: restart: however long a server is away, the watch goes on
   b.bytes(event("MODIFIED", node("a", 12)));
   CHECK(b.copy.at("a") == "12");
   CHECK(b.machine.status().last_error.empty());
+}
+
+TEST_CASE("list-watch: restart: after an outage the copy follows a restored etcd within 18 s") {
+  // The restored etcd may be behind the watch's version, or already past it again.
+  for (const int version : {5, 50}) {
+    Bench b;
+    b.reach_watch();
+    b.end(StreamEnd::cut_short);
+    b.wait();
+    b.fail(Errc::refused);
+    b.wait();
+    b.open(refusal(503));
+    for (int i = 0; i < 30; ++i) {
+      CHECK(b.wait() < seconds(18));
+      REQUIRE(b.lists());
+      i % 2 == 0 ? b.fail(Errc::refused) : b.reply(refusal(429, seconds(1)));
+    }
+    b.wait();
+    b.reply({.status = 200, .body = page({node("a", 1), node("z", 4)}, version)});
+    CHECK(b.copy == std::map<std::string, std::string>{{"a", "1"}, {"z", "4"}});
+    CHECK(b.watches_from(version));
+  }
 }
 
 TEST_CASE("list-watch: bookmarks: a server that sends none is no trouble, one that hangs is") {
