@@ -118,8 +118,7 @@ MeshUpkeep::Handlers Agent::mesh_handlers() {
   return {.on_node =
               [this](const Node& node) {
                 status_.on_node(node);
-                if (node.meta.name == options_.launch.node_name)
-                  elector_.on_node_shutdown(is_shutting_down(node));
+                if (node.meta.name == options_.launch.node_name) on_own_node(node);
               },
           .note = [this](LogLevel level, const EventText& text) { note(level, text); },
           .store_remote_nodes =

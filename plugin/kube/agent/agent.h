@@ -70,6 +70,7 @@ class Agent {
 
   // Handling of the API server's side (agent_cluster.cc).
   void on_effect(const Effect& effect);
+  void on_own_node(const Node& node);
   void ask_report();
   void ask_if_replaced();
   void on_conditions(const Conditions& conditions);
@@ -131,6 +132,7 @@ class Agent {
   std::optional<SeedDecided> seeding_;
   std::string identity_;          // of weaver; empty: not known, or it has none
   std::string password_trouble_;  // as last reported
+  std::string pod_cidr_advice_;   // likewise
   std::optional<PeerName> own_;   // of the weaver that was started
   bool is_state_confirmed_ = false;
   bool is_state_foreign_ = false;

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "plugin/kube/agent/agent.h"
 #include "plugin/kube/core/mesh_report.h"
+#include "plugin/kube/core/pod_cidr.h"
 #include "plugin/kube/core/replacement.h"
 
 namespace weft::kube {
@@ -37,6 +38,14 @@ void Agent::on_effect(const Effect& effect) {
   }
   if (std::holds_alternative<WantReport>(effect)) return ask_report();
   mesh_.carry_out(effect);
+}
+
+void Agent::on_own_node(const Node& node) {
+  elector_.on_node_shutdown(is_shutting_down(node));
+  const LaunchSettings& launch = options_.launch;
+  const std::string advice = pod_cidr_mismatch(node.pod_cidr, launch.mapping, launch.range);
+  if (std::exchange(pod_cidr_advice_, advice) != advice && !advice.empty())
+    note(LogLevel::warning, {true, "PodCidrDiffers", advice});
 }
 
 void Agent::on_conditions(const Conditions& conditions) {
@@ -183,6 +192,8 @@ Conditions Agent::advice() const {
         "ClusterIPs stay reachable from this node's networks despite forwardFrom, because " +
             services_->failure() + "; set the chart value serviceRanges (WEFT_SERVICE_RANGE)"));
   }
+  if (!pod_cidr_advice_.empty())
+    out.push_back(Condition::advice("kube-pod-cidr"_code, pod_cidr_advice_));
   if (!launched_ || !policy_probe_) return out;
   for (const std::string& text : policy_probe_->advice())
     out.push_back(Condition::advice("kube-policy-audit"_code, "NetworkPolicy: " + text));

@@ -77,6 +77,10 @@ Result<Node> parse_node(const Json& object) {
   const Json& annotations = object_of(object_of(object, "metadata"), "annotations");
   node.bridge = text_of(annotations, kBridgeAnnotation);
   node.identity = text_of(annotations, kIdentityAnnotation);
+  for (const Json& text : array_of(object_of(object, "spec"), "podCIDRs")) {
+    const auto cidr = Cidr::parse(text.is_string() ? text.get<std::string>() : "");
+    if (cidr) node.pod_cidr = *cidr;
+  }
   const Json& status = object_of(object, "status");
   read_addresses(status, node);
   read_conditions(status, node);

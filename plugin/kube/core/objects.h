@@ -55,6 +55,7 @@ struct Node {
   std::vector<Ipv4Addr> internal_ips, external_ips;
   std::vector<IpAddr> internal_ips6, external_ips6;  // likewise; none is link-local
   std::vector<NodeCondition> conditions;
+  std::optional<Cidr> pod_cidr{};  // the IPv4 one that Kubernetes has assigned
 
   const NodeCondition* condition(std::string_view type) const;
 };

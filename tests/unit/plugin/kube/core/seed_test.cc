@@ -5,6 +5,7 @@
 #include <doctest/doctest.h>
 
 #include "plugin/kube/core/peer_list.h"
+#include "plugin/kube/core/pod_cidr.h"
 #include "plugin/kube/core/service_range.h"
 #include "tests/unit/plugin/kube/core/api_model.h"
 
@@ -57,12 +58,16 @@ class Agent final : public Actor {
     if (const auto* one = std::get_if<SeedDecided>(&effect)) decisions.push_back(*one);
     if (const auto* one = std::get_if<LogLine>(&effect)) logged.push_back(*one);
     if (const auto* one = std::get_if<Tell>(&effect)) told.push_back(one->reason);
+    if (const auto* one = std::get_if<StateConfirmed>(&effect)) confirmed = one->cluster;
+    is_foreign = is_foreign || std::holds_alternative<StateIsForeign>(effect);
   }
   std::string init() const { return decisions.empty() ? "" : decisions.front().ipalloc_init; }
 
   std::vector<SeedDecided> decisions;
   std::vector<LogLine> logged;
   std::vector<std::string> told;
+  std::optional<std::string> confirmed;
+  bool is_foreign = false;
 
  private:
   World& world_;
@@ -80,7 +85,72 @@ void put_list_of_weaves(World& world) {
   world.api.put(kPath, map);
 }
 
+// Returns the cluster's UID.
+std::string put_namespace(World& world) {
+  const std::string path = "/api/v1/namespaces/kube-system";
+  world.api.put(path, {{"metadata", {{"name", "kube-system"}}}});
+  return text_of(world.api.find(path)->at("metadata"), "uid");
+}
+
 }  // namespace
+
+TEST_CASE("seed: cluster: the state of another cluster is reported before anything is written") {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    World world(seed, 0.25);
+    put_namespace(world);
+    world.away = seed % 2 == 0;
+    Agent agent(world, 1, {.ring = true, .cluster = "old"});
+    world.run_until(world.now + minutes(1));
+    agent.ring(true);
+    world.away = false;
+    world.run_until(world.now + minutes(20));
+    CHECK(agent.is_foreign);
+    CHECK(!agent.confirmed);
+    CHECK(world.api.find(kPath) == nullptr);
+  }
+}
+
+TEST_CASE("seed: cluster: state is kept unless two known UIDs differ and its peer is unlisted") {
+  World world(1, 0);
+  Seed::Stored stored{.ring = true, .cluster = "old"};
+  std::string uid;
+  SUBCASE("the UID cannot be read") {}
+  SUBCASE("the state has none") {
+    uid = put_namespace(world);
+    stored.cluster = "";
+  }
+  SUBCASE("it is the same") {
+    stored.cluster = uid = put_namespace(world);
+  }
+  SUBCASE("an older version has listed the peer") {
+    uid = put_namespace(world);
+    put_list_of_weaves(world);
+  }
+  const Agent agent(world, 9, stored);
+  world.run_until(world.now + seconds(5));
+  CHECK(!agent.is_foreign);
+  CHECK(agent.confirmed == uid);
+  CHECK(agent.init() == "observer");
+}
+
+TEST_CASE("seed: cluster: doubtful state is not used until the API server has confirmed it") {
+  World world(1, 0);
+  world.away = true;
+  const Agent agent(world, 1, {.ring = true, .cluster = put_namespace(world), .is_doubtful = true});
+  world.run_until(world.now + minutes(5));
+  CHECK(agent.decisions.empty());
+  world.away = false;
+  world.run_until(world.now + minutes(2));
+  CHECK(agent.init() == "observer");
+}
+
+TEST_CASE("pod CIDR: one outside Weft's range gives advice with both values") {
+  const std::string advice = pod_cidr_mismatch(*Cidr::parse("10.244.3.0/24"), {}, kRange);
+  CHECK(advice.find("clusterCIDR to 10.32.0.0/12") != std::string::npos);
+  CHECK(advice.ends_with("10.244.0.0/16"));
+  CHECK(pod_cidr_mismatch(*Cidr::parse("10.47.3.0/24"), {}, kRange).empty());
+  CHECK(pod_cidr_mismatch(std::nullopt, {}, kRange).empty());
+}
 
 TEST_CASE("seed: record: it is kept in one key a range, and damage is told from absence") {
   Json map = Json::object();
