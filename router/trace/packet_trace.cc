@@ -20,6 +20,15 @@ using linux_net::NftTraceEvent;
 constexpr std::size_t kHookDevicesMax = 255;  // the kernel's limit for one chain
 constexpr std::size_t kSightingsMax = 8192;   // of each kind
 
+std::optional<HookSeen::Kind> kind_of(const NftTraceEvent& event, bool is_own_table) {
+  using enum NftTraceEvent::Verdict;
+  if (event.verdict == drop) return HookSeen::Kind::drop;
+  if (event.verdict == diversion) return HookSeen::Kind::diversion;
+  if (event.verdict == policy_accept && is_own_table) return HookSeen::Kind::marker;
+  const bool is_ip = event.family != NftFamily::bridge && event.family != NftFamily::netdev;
+  return event.verdict == accept && is_ip ? std::optional(HookSeen::Kind::accept) : std::nullopt;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<PacketTrace>> PacketTrace::open(const Probe& probe,
@@ -99,20 +108,16 @@ const Sightings& PacketTrace::sightings() {
 }
 
 void PacketTrace::add_hooks(const std::vector<NftTraceEvent>& events) {
-  using enum NftTraceEvent::Verdict;
   std::map<std::uint32_t, const NftTraceEvent*> described;
   for (const NftTraceEvent& event : events) {
     const NftTraceEvent*& first = described[event.packet_id];
     if (!event.headers.empty()) first = &event;
-    const bool is_marker = event.table == table_ && event.verdict == policy_accept;
-    if (first == nullptr || (!is_marker && event.verdict != drop && event.verdict != diversion))
-      continue;
+    const auto kind = kind_of(event, event.table == table_);
+    if (first == nullptr || !kind) continue;
     const auto packet = read_test_packet(probe_, first->headers);
     if (!packet) continue;
     seen_.hooks.push_back({.packet = *packet,
-                           .kind = is_marker               ? HookSeen::Kind::marker
-                                   : event.verdict == drop ? HookSeen::Kind::drop
-                                                           : HookSeen::Kind::diversion,
+                           .kind = *kind,
                            .rule = rule_of(event),
                            .in = first->in.value,
                            .out = first->out.value,

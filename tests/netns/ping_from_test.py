@@ -143,6 +143,11 @@ def services_and_outside():
                 setting("h1", "net.bridge.bridge-nf-call-iptables", 0))
         locates("a hijacked port", f"{at['far']}:{PORT}", "host@h2", "NAT rule on h2",
                 rule("h2", f"PREROUTING -t nat -p tcp --dport {PORT} -j DNAT --to {at['far']}:1"))
+        for target, protocol in ((f"{at['far']}:{PORT}", "tcp"), (at["far"], "icmp")):
+            locates(f"a masqueraded source of {protocol}", target, "host@h2",
+                    "NAT rule on h1 has changed its source .* in chain ip nat POSTROUTING, rule 1",
+                    rule("h1", f"POSTROUTING -t nat -d {at['far']} -j MASQUERADE"),
+                    rule("h2", f"FORWARD ! -s {at['own']} -d {at['far']} -j DROP"))
         works("the outside", out)
         with chain(at["outside"], "ip", "input", "ip protocol icmp meta length gt 1000 drop"):
             works("a server that ignores large pings", out)

@@ -84,6 +84,14 @@ class Locator {
              last}};
   }
 
+  // Of a flow that has not been sent yet.
+  std::optional<trace::Rule> source_rule() {
+    if (!open()) return std::nullopt;
+    send();
+    const auto seen = gather_here();
+    return seen ? seen->near.request.source_rule : std::nullopt;
+  }
+
  private:
   Result<> open() {
     auto near = trace::PacketTrace::open(probe_, mesh_.bridge());
@@ -198,11 +206,22 @@ class Locator {
   std::uint8_t attempt_ = 0;
 };
 
+// NAT rules see only a connection's first packet, so this takes a new one.
+std::optional<trace::Rule> find_source_rule(TraceClient& mesh, const PingSource& source,
+                                            const trace::FlowSpec& spec) {
+  auto flow = linux_net::run_in(source.ns, [&spec] { return trace::TestFlow::open(spec); });
+  return flow ? Locator(mesh, source, *flow).source_rule() : std::nullopt;
+}
+
 }  // namespace
 
 Result<LocatedLoss> locate_loss(TraceClient& mesh, const PingSource& source,
                                 trace::TestFlow& flow) {
-  return Locator(mesh, source, flow).run();
+  auto loss = Locator(mesh, source, flow).run();
+  if (!loss || !loss->finding.source_changed) return loss;
+  if (const auto rule = find_source_rule(mesh, source, flow.spec()))
+    loss->finding.problem += ", in " + rule->text() + " on " + mesh.self().label;
+  return loss;
 }
 
 }  // namespace weft::cli

@@ -79,6 +79,10 @@ std::string own_rule_note(const Context& context, const LocatedLoss& loss) {
       loss.probe.kind != trace::ProbeKind::neighbor) {
     if (const std::string answer = policy_answer(context, loss); !answer.empty())
       return "weave policy test says: " + answer;
+    if (loss.finding.source_changed) {
+      return "policies see only the changed source address; if kube-proxy's rule changed it, set "
+             "its clusterCIDR to Weft's range, and otherwise remove that rule";
+    }
   }
   if (rule.family == "bridge" && rule.table == "weft") {
     return "these are Weft's anti-spoofing rules, so the container sends from an IP or MAC address "

@@ -24,6 +24,7 @@ NftTraceEvent::Verdict traced_verdict(const Attributes<NFTA_TRACE_MAX>& event) {
   if (!verdict.has(NFTA_VERDICT_CODE)) return other;
   const std::uint64_t code = verdict.be(NFTA_VERDICT_CODE, 4) & NF_VERDICT_MASK;
   if (code == NF_QUEUE || code == NF_STOLEN) return diversion;
+  if (code == NF_ACCEPT) return accept;
   return code == NF_DROP ? drop : other;
 }
 

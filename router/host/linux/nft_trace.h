@@ -16,7 +16,7 @@ namespace weft::linux_net {
 inline constexpr std::string_view kTraceTablePrefix = "weft-trace-";
 
 struct NftTraceEvent {
-  enum class Verdict : std::uint8_t { other, policy_accept, drop, diversion };
+  enum class Verdict : std::uint8_t { other, policy_accept, accept, drop, diversion };
   NftFamily family = NftFamily::ip;
   std::string table, chain;
   std::uint64_t handle = 0;

@@ -33,6 +33,7 @@ struct FrameSeen {
 struct HookSeen {
   enum class Kind : std::uint8_t {
     marker,  // an empty chain of the trace, such as "forward-first"
+    accept,  // by a rule of the family ip, ip6 or inet; a NAT rule also accepts
     drop,
     diversion,  // to a program's queue, or to another device
   };

@@ -45,6 +45,15 @@ class Walk {
 
   const FrameSeen* entry() const { return entry_; }
 
+  // A chain reports the packet as it entered, so the change shows in the sighting after the rule.
+  std::optional<Rule> source_rule() const {
+    const auto before = std::ranges::adjacent_find(hooks_, [](const auto* one, const auto* next) {
+      return one->packet.source.ip != next->packet.source.ip;
+    });
+    if (before == hooks_.end() || (*before)->kind != HookSeen::Kind::accept) return std::nullopt;
+    return (*before)->rule;
+  }
+
  private:
   void find_destination() {
     const IpAddr& address = packet_->destination.ip;
@@ -330,6 +339,7 @@ std::string Passage::cause() const {
 Summary summarize(const Probe& probe, const Sightings& seen, const Surroundings& around) {
   const Walk request(probe, seen, around, false), reply(probe, seen, around, true);
   Summary out{.request = request.passage(), .reply = reply.passage()};
+  out.request.source_rule = request.source_rule();
   if (out.request.fate == Fate::to_container && !out.reply.rule && request.entry() != nullptr &&
       reply.entry() != nullptr && is_misaddressed(*request.entry(), *reply.entry(), around)) {
     out.reply.fate = Fate::misaddressed;

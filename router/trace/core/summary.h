@@ -33,7 +33,8 @@ struct Passage {
   MacAddr next_mac{};    // to which it left
   IpAddr next_hop{};     // that is unresolved
   std::optional<Rule> rule{};
-  std::string detail{};  // further evidence, for people
+  std::string detail{};               // further evidence, for people
+  std::optional<Rule> source_rule{};  // that has changed its source address; not on the wire
 
   // Continues "drops the request": " in chain …", or ": " and the detail.
   std::string cause() const;

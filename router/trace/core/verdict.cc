@@ -39,6 +39,17 @@ void note_translation(const std::string& host, const Passage& before, const Pass
   finding.host = host;
 }
 
+// Policies and servers know a container by its address. Only traffic that leaves the mesh is meant
+// to be masqueraded.
+void note_source_change(const std::string& host, const Passage& before, const Passage& after,
+                        Finding& finding) {
+  const IpAddr &sent = before.packet.source.ip, &seen = after.packet.source.ip;
+  if (sent == seen || sent.any() || seen.any() || after.fate == Fate::to_outside) return;
+  finding.problem += ". A NAT rule on " + host + " has changed its source from " + sent.text() +
+                     " to " + seen.text();
+  finding.source_changed = true;
+}
+
 class Judge {
  public:
   explicit Judge(const Evidence& evidence) : e_(evidence) {}
@@ -47,9 +58,14 @@ class Judge {
   Finding finding() const {
     Finding out = loss();
     const Passage& sent = e_.near.request;
-    if (e_.source) note_translation(e_.host, e_.source->request, sent, e_.target_in_mesh, out);
-    if (e_.far && e_.far->summary)
+    if (e_.source) {
+      note_translation(e_.host, e_.source->request, sent, e_.target_in_mesh, out);
+      note_source_change(e_.host, e_.source->request, sent, out);
+    }
+    if (e_.far && e_.far->summary) {
       note_translation(e_.far->host, sent, e_.far->summary->request, !e_.owner.empty(), out);
+      note_source_change(e_.far->host, sent, e_.far->summary->request, out);
+    }
     return out;
   }
 

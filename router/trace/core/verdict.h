@@ -43,6 +43,7 @@ struct Finding {
   bool tentative = false;
   bool absent = false;                 // nobody has the destination
   std::optional<IpAddr> unresolved{};  // a neighbor probe for it may tell more
+  bool source_changed = false;         // by NAT, on the way to a container
 };
 
 // Whether this host's summary leaves the answer to the host that the request went to.
