@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A cluster's password changes by its Secret alone: no weaver restarts, no connection ends. With a
 closed door the cluster's nodes are those who belong to the mesh: a deleted one is shut out."""
+import base64
 import json
 import os
 import subprocess
@@ -75,6 +76,17 @@ def changes(hosts):
           (held.get("secrets"), held.get("holders")) == (2, 2), held)
 
 
+def restores(cluster, host):
+    store = cluster.api.store
+    store.delete("secrets", "weave-passwd", "kube-system")
+    os.remove(secret_file(host))
+    store.put("secrets", {"metadata": {"name": "weave-passwd", "namespace": "kube-system"}})
+    wait_for("a Secret that was deleted and applied again gets its password back", 20,
+             lambda: store.get("secrets", "weave-passwd", "kube-system").get("data")
+             == {"weave-passwd": base64.b64encode(NEW.encode()).decode()})
+    mount(host, NEW)
+
+
 def identified(cluster, host):
     node = cluster.api.store.get("nodes", host.name)
     return "weave.works/identity" in node["metadata"].get("annotations", {})
@@ -108,6 +120,7 @@ def story():
             mount(host, OLD)
         start(hosts)
         changes(hosts)
+        restores(cluster, hosts[0])
         belongs(cluster, hosts)
         for name in PODS:
             netns.delete(PREFIX + name)

@@ -14,6 +14,7 @@ class MachineOf final : public Machine {
   template <class... Arguments>
   explicit MachineOf(Arguments&&... arguments) : machine_(std::forward<Arguments>(arguments)...) {}
 
+  M& operator*() { return machine_; }
   M* operator->() { return &machine_; }
   const M* operator->() const { return &machine_; }
 

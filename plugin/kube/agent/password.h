@@ -26,6 +26,11 @@ class Password {
   Password(Config config, Rng& rng, RequestIds& ids, std::function<void(std::string)> on_known);
 
   void start(TimePoint now, Effects& out);
+  // Like start(), but an empty Secret gets this password instead of a random one.
+  void restore(TimePoint now, std::string password, Effects& out) {
+    ours_ = std::move(password);
+    start(now, out);
+  }
   void on_response(TimePoint now, RequestId id, const HttpResponse& response, Effects& out);
   void on_failure(TimePoint now, RequestId id, const Error& error, Effects& out) {
     object_.on_failure(now, id, error, out);

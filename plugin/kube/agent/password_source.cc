@@ -58,9 +58,15 @@ void PasswordSource::start() {
 void PasswordSource::look() {
   timer_.arm(loop_.now() + kInterval);
   std::vector<std::string> passwords = mounted_passwords(config_.file, handlers_.log);
-  if (files_ == Files::present) files_ = Files::vanished;
+  const bool has_vanished = files_ == Files::present && passwords.empty();
+  if (has_vanished) files_ = Files::vanished;
   if (!passwords.empty()) files_ = Files::present;
   accept(std::move(passwords));
+  // Applying the manifest again recreates a deleted Secret, but empty.
+  if (!has_vanished || config_.secret.empty()) return;
+  machines_.run([this](TimePoint now, Effects& out) {
+    in_secret().restore(now, history_.accepted().front(), out);
+  });
 }
 
 void PasswordSource::accept(std::vector<std::string> current) {
@@ -82,6 +88,11 @@ void PasswordSource::ask() {
     return;
   }
   if (config_.given || config_.secret.empty()) return;
+  machines_.run([this](TimePoint now, Effects& out) { in_secret().start(now, out); });
+}
+
+Password& PasswordSource::in_secret() {
+  if (in_secret_) return **in_secret_;
   in_secret_.emplace(Password::Config{.name_space = config_.name_space, .secret = config_.secret},
                      rng_, machines_.ids(), [this](const std::string& password) {
                        if (files_ != Files::present) accept({password});
@@ -89,7 +100,7 @@ void PasswordSource::ask() {
                        handlers_.on_known();
                      });
   machines_.add(*in_secret_);
-  machines_.run([this](TimePoint now, Effects& out) { (*in_secret_)->start(now, out); });
+  return **in_secret_;
 }
 
 // getenv() returns the first match even if it is empty, so existing entries are removed first.
@@ -109,7 +120,7 @@ std::string missing_secret_text(const std::string& secret, const std::string& na
          " is missing or empty, so new nodes cannot start. Restore it with the previous password "
          "or a new one: kubectl -n " +
          name_space + " create secret generic " + secret + " --from-literal=" + secret +
-         "=PASSWORD";
+         "=PASSWORD --dry-run=client -o yaml | kubectl apply -f -";
 }
 
 std::string PasswordSource::trouble() const {

@@ -66,6 +66,7 @@ class PasswordSource {
 
  private:
   void look();
+  Password& in_secret();
   void accept(std::vector<std::string> current);
 
   io::EventLoop& loop_;

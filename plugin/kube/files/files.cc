@@ -38,7 +38,10 @@ Error discard(const std::string& temporary, int error, std::string_view what) {
 Result<> install_file(const std::string& from, const std::string& path, mode_t mode) {
   const std::string temporary = temporary_for(path);
   std::error_code failed;
-  fs::copy_file(from, temporary, failed);
+  // The signal of a child process that exits can interrupt it.
+  do {
+    fs::copy_file(from, temporary, fs::copy_options::overwrite_existing, failed);
+  } while (failed == std::errc::interrupted);
   if (failed) return discard(temporary, failed.value(), "cannot copy the file");
   const UniqueFd copy(::open(temporary.c_str(), O_RDONLY | O_CLOEXEC));
   if (!copy.valid() || ::fchmod(copy.value(), mode) != 0 || ::fsync(copy.value()) != 0 ||
