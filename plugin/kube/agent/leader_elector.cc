@@ -152,9 +152,10 @@ std::optional<int> LeaderElector::wait() {
   if (leadership_.may_leave()) return 0;
   const bool standby = config_.role == Role::standby;
   log_(line(LogLevel::info, "turn",
-            standby
-                ? "standby: will serve this node if its weave-net pod stops after having run here"
-                : "another weave-kube serves this node; waiting until it hands over"));
+            standby ? "standby: will serve this node if its weave-net pod stops after having run "
+                      "here, with --ipalloc-range=" +
+                          config_.range
+                    : "another weave-kube serves this node; waiting until it hands over"));
   std::optional<int> exit_code;
   io::Timer timer(loop, [&] {
     if (!try_to_lead(loop.now())) {

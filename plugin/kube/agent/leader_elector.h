@@ -42,6 +42,7 @@ class LeaderElector {
     std::string db_prefix;
     std::string node;
     std::optional<io::HttpAddress> status;
+    std::string range{};  // for the log, where people look for it
   };
   LeaderElector(Config config, Log log);
 

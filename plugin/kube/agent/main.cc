@@ -59,7 +59,8 @@ int main(int argc, char** argv) {
   kube::LeaderElector elector({.role = options.role,
                                .db_prefix = options.launch.db_prefix,
                                .node = options.launch.node_name,
-                               .status = options.status},
+                               .status = options.status,
+                               .range = options.launch.range.text()},
                               log);
   if (elector.needs_preflight()) {
     if (const int status = kube::preflight(options, environment, log); status != 0) return status;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "plugin/kube/agent/preflight.h"
 
+#include <thread>
+
 #include "base/text.h"
 #include "plugin/kube/agent/machines.h"
 #include "plugin/kube/agent/password_source.h"
@@ -44,6 +46,9 @@ void await_primary(const AgentOptions& options, const Log& log) {
   const PodPlace own{
       .name_space = options.name_space, .pod = options.pod_name, .node = options.launch.node_name};
   if (own.pod.empty()) return;
+  // A standby that crashes at once must not become Ready. minReadySeconds would do that too, but
+  // can pause a rollout with maxSurge.
+  std::this_thread::sleep_for(std::chrono::seconds(5));
   io::EventLoop loop;
   Machines machines(loop, options.cluster, log, [](const Effect&) {});
   StandbyGate gate(own.pod);

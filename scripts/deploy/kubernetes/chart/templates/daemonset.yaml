@@ -112,7 +112,12 @@ metadata:
     weave.works/unique-env: "true"
 {{- end }}
 spec:
+{{- if $surge }}
+  # Its postStart hook waits instead. With maxSurge, a delay here can pause the rollout.
+  minReadySeconds: 0
+{{- else }}
   minReadySeconds: 5
+{{- end }}
   selector:
     matchLabels:
       name: {{ $name }}
