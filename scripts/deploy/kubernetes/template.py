@@ -95,6 +95,7 @@ FUNCTIONS = {
     "ternary": lambda yes, no, condition: yes if condition else no,
     "printf": lambda form, *values: form.replace("%v", "%s") % tuple(map(_text, values)),
     "replace": lambda old, new, text: text.replace(old, new),
+    "contains": lambda part, text: part in text,
     "float64": _float,
     "lt": lambda one, other: one < other,
 }

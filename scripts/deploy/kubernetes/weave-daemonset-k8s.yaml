@@ -205,6 +205,26 @@ spec:
           command: [/home/weave/weave-kube]
           terminationMessagePolicy: FallbackToLogsOnError
           env:
+            - name: HOSTNAME
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: spec.nodeName
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.name
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.namespace
+            - name: POD_UID
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.uid
             - name: DB_PREFIX
               value: "/weavedb/weave-net"
             - name: EXPECT_NPC
@@ -229,26 +249,6 @@ spec:
               value: "/secret/weave-passwd"
             - name: WEFT_PASSWORD_SECRET
               value: "weave-passwd"
-            - name: HOSTNAME
-              valueFrom:
-                fieldRef:
-                  apiVersion: v1
-                  fieldPath: spec.nodeName
-            - name: POD_NAME
-              valueFrom:
-                fieldRef:
-                  apiVersion: v1
-                  fieldPath: metadata.name
-            - name: POD_NAMESPACE
-              valueFrom:
-                fieldRef:
-                  apiVersion: v1
-                  fieldPath: metadata.namespace
-            - name: POD_UID
-              valueFrom:
-                fieldRef:
-                  apiVersion: v1
-                  fieldPath: metadata.uid
             - name: WEAVE_PASSWORD
               valueFrom:
                 secretKeyRef:
@@ -444,7 +444,8 @@ metadata:
   labels:
     name: weave-net-standby
 spec:
-  minReadySeconds: 5
+  # Its postStart hook waits instead. With maxSurge, a delay here can pause the rollout.
+  minReadySeconds: 0
   selector:
     matchLabels:
       name: weave-net-standby
@@ -491,6 +492,26 @@ spec:
           command: [/home/weave/weave-kube, --standby]
           terminationMessagePolicy: FallbackToLogsOnError
           env:
+            - name: HOSTNAME
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: spec.nodeName
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.name
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.namespace
+            - name: POD_UID
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.uid
             - name: DB_PREFIX
               value: "/weavedb/weave-net"
             - name: EXPECT_NPC
@@ -515,26 +536,6 @@ spec:
               value: "/secret/weave-passwd"
             - name: WEFT_PASSWORD_SECRET
               value: "weave-passwd"
-            - name: HOSTNAME
-              valueFrom:
-                fieldRef:
-                  apiVersion: v1
-                  fieldPath: spec.nodeName
-            - name: POD_NAME
-              valueFrom:
-                fieldRef:
-                  apiVersion: v1
-                  fieldPath: metadata.name
-            - name: POD_NAMESPACE
-              valueFrom:
-                fieldRef:
-                  apiVersion: v1
-                  fieldPath: metadata.namespace
-            - name: POD_UID
-              valueFrom:
-                fieldRef:
-                  apiVersion: v1
-                  fieldPath: metadata.uid
             - name: WEAVE_PASSWORD
               valueFrom:
                 secretKeyRef:

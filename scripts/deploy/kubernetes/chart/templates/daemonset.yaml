@@ -55,12 +55,16 @@
 {{- range $variable, $value := $overrides }}
   {{- $isField := hasKey $fields $variable }}
   {{- $isPassword := hasKey $passwords $variable }}
-  {{- if hasKey $env $variable | or $isField $isPassword }}
+  {{- /* A value that refers to its own variable needs the chart's entry before it. */}}
+  {{- $reference := printf "$(%v)" $variable }}
+  {{- $replaces := quote $value | contains $reference | not }}
+  {{- if hasKey $env $variable | or $isField $isPassword | and $replaces }}
     {{- $_ := set $overridden $variable $value }}
   {{- end }}
 {{- end }}
-{{- $connected := lookup "apps/v1" "DaemonSet" .Release.Namespace "" }}
 {{- $installed := lookup "apps/v1" "DaemonSet" .Release.Namespace "weave-net" }}
+{{- /* An account that upgrades may lack the permission to list. */}}
+{{- $connected := not $installed | ternary "" "weave-net" | lookup "apps/v1" "DaemonSet" .Release.Namespace }}
 {{- $wasUnique := dig "metadata" "annotations" "weave.works/unique-env" "" $installed }}
 {{- $unique := not $overridden | or .Release.IsInstall $wasUnique | and $connected | or .Values.serverSideApply }}
 {{- $none := dict }}
@@ -73,7 +77,7 @@
     {{- $current := index $entry "value" | default "" | quote }}
     {{- $changes := index $overrides $entry.name | quote | ne $current }}
     {{- if hasKey $seen $entry.name | and $changes }}
-      {{- printf "weave-net lists %v twice, so this change of env would be applied incorrectly. Keep its value %v, or run helm upgrade once with --set serverSideApply=true --force (Helm 4: --server-side=false --force-replace instead of --force)" $entry.name $current | fail }}
+      {{- printf "weave-net lists %v twice, so this change of env would be applied incorrectly. Keep its value %v, or run helm upgrade once with --set serverSideApply=true --force (Helm 4: --server-side=false --force-replace instead of --force). A helm rollback to an earlier revision then needs that flag too" $entry.name $current | fail }}
     {{- end }}
     {{- $_ := set $seen $entry.name true }}
   {{- end }}
@@ -214,14 +218,7 @@ spec:
 {{- end }}
           terminationMessagePolicy: FallbackToLogsOnError
           env:
-{{- range $variable, $value := $env }}
-{{- if hasKey $omitted $variable | not }}
-{{- /* A patch may merge two entries of one name, so both have the override's value. */}}
-{{- $override := index $overridden $variable }}
-            - name: {{ $variable }}
-              value: {{ hasKey $overridden $variable | ternary $override $value | quote }}
-{{- end }}
-{{- end }}
+{{- /* These come first, because other values may refer to them. */}}
 {{- range $variable, $path := $fields }}
 {{- if hasKey $omitted $variable | not }}
             - name: {{ $variable }}
@@ -229,6 +226,14 @@ spec:
                 fieldRef:
                   apiVersion: v1
                   fieldPath: {{ $path }}
+{{- end }}
+{{- end }}
+{{- range $variable, $value := $env }}
+{{- if hasKey $omitted $variable | not }}
+{{- /* A patch may merge two entries of one name, so both have the override's value. */}}
+{{- $override := index $overridden $variable }}
+            - name: {{ $variable }}
+              value: {{ hasKey $overridden $variable | ternary $override $value | quote }}
 {{- end }}
 {{- end }}
 {{- range $variable, $suffix := $passwords }}
