@@ -5,6 +5,10 @@
              [--families both|ipv6] dual stack, or IPv6 alone; node kN is at fd99::N
              [--profile k3s]        k3s's address ranges, and no CNI plugins on the nodes
              [--profile sites]      each node behind its own NAT; k1 and k2 have an ExternalIP
+             [--profile kubeadm]    by the real kubeadm, with the control plane on k1, and CoreDNS;
+                                    kubeadm-nftables is the same with kube-proxy's nftables mode
+  cluster kubeadm reset | join k2   on such a cluster's node
+  cluster kubeadm init k2 [CIDR]    starts a new cluster there, which replaces the old one
   cluster install                   builds Weft's image, loads it into the nodes, applies its file
   cluster image ARCHIVE             loads a container image into every node
   cluster kubectl ARGS…             as the cluster's administrator
@@ -50,10 +54,15 @@ def parse(argv):
     for name in ("remove", "off", "on"):
         commands.add_parser(name).add_argument("name")
     commands.add_parser("api").add_argument("verb", choices=("stop", "start"))
+    kubeadm = commands.add_parser("kubeadm")
+    kubeadm.add_argument("verb", choices=("init", "join", "reset"))
+    kubeadm.add_argument("name")
+    kubeadm.add_argument("pod_range", nargs="?", default=cluster_of.POD_RANGE, metavar="CIDR")
     test = commands.add_parser("test")
     test.add_argument("names", nargs="*", metavar="NAME")
     test.add_argument("--families", default="ipv4", choices=underlay.KINDS,
                       help="of the tests' own cluster, if none is up")
+    test.add_argument("--profile", default="default", choices=cluster_of.PROFILES, help="likewise")
     commands.add_parser("e2e").add_argument("focus", nargs="?")
     for name in ("install", "add", "status", "down"):
         commands.add_parser(name)
@@ -81,12 +90,20 @@ def act(cluster, options):
         become(cluster.control_plane().kubectl(*options.argv))
     elif options.command == "node":
         become(cluster.node(name).command(*options.argv))
+    elif options.command == "kubeadm":
+        node = cluster.node(name)
+        if not node.record.get("kubeadm"):
+            raise netns.LabError("this cluster was not started with --profile kubeadm")
+        {"init": lambda: cluster.kubeadm_init(name, options.pod_range), "join": node.join,
+         "reset": node.reset}[options.verb]()
     elif options.command == "api":
         plane = cluster.control_plane()
+        if plane.record.get("kubeadm"):
+            raise netns.LabError("kubeadm's API server is a static pod; move its manifest instead")
         {"stop": plane.stop_api, "start": plane.start_api}[options.verb]()
         cluster.save()
     elif options.command == "test":
-        return testing.run(cluster, options.names, options.families)
+        return testing.run(cluster, options.names, options.families, options.profile)
     elif options.command == "e2e":
         return e2e.run(cluster, options.focus)
     else:

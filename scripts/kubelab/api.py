@@ -18,7 +18,7 @@ class ApiError(Exception):
 class Api:
     def __init__(self, plane):
         self._ns = plane.ns
-        self._address = plane.address
+        self._address = plane.api_address
         pki = plane.authority
         self._context = ssl.create_default_context(cafile=pki.ca)
         self._context.load_cert_chain(pki.certificate("admin"), pki.key("admin"))

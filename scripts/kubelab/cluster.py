@@ -11,8 +11,9 @@ import time
 
 from netlab import crashes, netns, underlay
 
-from . import binaries, conda, images, pki, sites
-from .control_plane import ControlPlane
+from . import binaries, conda, images, kubeadm_images, pki, sites
+from .control_plane import POD_RANGE, ControlPlane
+from .kubeadm import KubeadmNode
 from .node import Node
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -25,6 +26,8 @@ PROFILES = {
     "k3s": {"pod_range": "10.42.0.0/16", "service_range": "10.43.0.0/16",
             "service_address": "10.43.0.1", "dns_address": "10.43.0.10", "plugins": []},
     "sites": {"sites": True},
+    "kubeadm": {"kubeadm": True, "proxy_mode": "iptables"},
+    "kubeadm-nftables": {"kubeadm": True, "proxy_mode": "nftables"},
 }
 
 
@@ -71,7 +74,8 @@ class Cluster:
         if name not in self.state["nodes"]:
             raise netns.LabError(f"no node {name}; there are {', '.join(self.state['nodes'])}")
         number = int(name[1:])
-        return Node(number, name, self._ns(str(number)), self._ns("sw"),
+        kind = KubeadmNode if self.state["common"].get("kubeadm") else Node
+        return kind(number, name, self._ns(str(number)), self._ns("sw"),
                     f"{self.settings.folder}/{name}", self.state["nodes"][name],
                     binaries=self.state["binaries"], authority=self.authority,
                     server=self.control_plane().server)
@@ -93,17 +97,21 @@ class Cluster:
         alpha = families == "both" and (version or "1.20").startswith("1.20")
         common = {"families": families, "gates": ["IPv6DualStack"] if alpha else [],
                   **PROFILES[profile]}
+        by_kubeadm = common.get("kubeadm")
+        if by_kubeadm and (not version or families != "ipv4"):
+            raise netns.LabError(f"the profile {profile} needs IPv4, and WEFT_KUBERNETES=1.34 or "
+                                 "newer")
         programs = conda.make(cache, version) if version else binaries.make(cache)
-        archives = images.make(self.settings.cache)
+        archives = [*images.make(cache).values(),
+                    *(kubeadm_images.make(cache, programs).of_nodes if by_kubeadm else ())]
         os.makedirs(self.settings.folder, mode=0o700, exist_ok=True)
         self.state = {"binaries": programs, "control-plane": dict(common), "common": common,
-                      "nodes": {}, "next": 1,
-                      "images": list(archives.values())}
+                      "nodes": {}, "next": 1, "images": archives}
         self.save()
         self.authority.make()
         underlay.build(self._ns("sw"), {})
         with self._saved():
-            self.control_plane().boot()
+            self.control_plane().power_on() if by_kubeadm else self.control_plane().boot()
         self.add_nodes(count)
 
     def add_nodes(self, count):
@@ -117,11 +125,25 @@ class Cluster:
                     "gateway": underlay.address(CONTROL_PLANE_NUMBER),
                     "gateway6": underlay.address6(CONTROL_PLANE_NUMBER), **self.state["common"]}
             each([lambda name=name: self._boot_new(name) for name in names])
+        if self.state["common"].get("kubeadm"):
+            for name in names:
+                self.kubeadm_init(name) if name == "k1" else self.node(name).join()
         self._wait_registered(names)
         if self.state["common"].get("sites"):
             for name in names:
                 sites.initialize(self.kubectl, name, self.node(name).number)
         return names
+
+    def kubeadm_init(self, name, pod_range=POD_RANGE):
+        """Starts a new cluster on a node that is new or reset. All commands then go to that."""
+        node = self.node(name)
+        node.init(kubeadm_images.make(self.settings.cache, self.state["binaries"]), pod_range)
+        with self._saved():
+            self.state["control-plane"]["api_address"] = node.address
+        self.control_plane().issue_admin()
+        # The packaged CoreDNS lacks the option "disable" of its cache.
+        corefile = self.kubectl("-n", "kube-system", "get", "configmap", "coredns", "-o", "yaml")
+        self.kubectl("replace", "-f", "-", stdin=re.sub(r"(?m)^ *disable .*\n", "", corefile))
 
     def _boot_new(self, name):
         node = self.node(name)

@@ -24,6 +24,10 @@ def helm(cache: str, major: int) -> str:
                   "Debian has no Helm") + "/helm"
 
 
+def coredns(cache: str) -> str:
+    return _fetch(f"{cache}/coredns", ["coredns"], "Debian has none") + "/coredns"
+
+
 def actionlint(cache: str) -> str:
     return _fetch(f"{cache}/actionlint", ["actionlint"], "Debian has none") + "/actionlint"
 

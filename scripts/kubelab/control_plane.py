@@ -29,7 +29,8 @@ class ControlPlane(machine.Machine):
         super().__init__(*arguments)
         self.binaries = binaries
         self.authority = authority
-        self.server = f"https://{self.primary(self.address, f'[{self.address}]')}:{PORT}"
+        self.api_address = self.record.get("api_address", self.address)
+        self.server = f"https://{self.primary(self.api_address, f'[{self.api_address}]')}:{PORT}"
 
     def boot(self):
         self._issue()
@@ -46,11 +47,14 @@ class ControlPlane(machine.Machine):
                  "DNS:kubernetes.default.svc.cluster.local", "DNS:localhost", "IP:127.0.0.1",
                  f"IP:{service}", f"IP:{SERVICE_ADDRESS6}", f"IP:{self.address}"]
         pki.issue("apiserver", "kube-apiserver", "system:masters", names)
-        pki.issue("admin", "admin", "system:masters")
-        pki.kubeconfig("admin", self.server)
+        self.issue_admin()
         for name in ("kube-controller-manager", "kube-scheduler", "kube-proxy"):
             pki.issue(name, f"system:{name}")
             pki.kubeconfig(name, self.server)
+
+    def issue_admin(self):
+        self.authority.issue("admin", "admin", "system:masters")
+        self.authority.kubeconfig("admin", self.server)
 
     def _start_etcd(self):
         """In memory: nothing here needs to survive a power cut, and disks are slow to sync."""

@@ -13,6 +13,12 @@ from . import control_plane, images, machine, sites
 CNI_PLUGINS = ("loopback", "portmap", "bandwidth", "tuning", "bridge", "host-local", "ptp")
 CONTAINERD_SOCKET = "/run/containerd/containerd.sock"
 RUNTIME_SECONDS = 30
+# The kubelet's settings for a node that shares its kernel, memory and disk with others.
+ON_SHARED_KERNEL = {
+    "cgroupDriver": "cgroupfs", "enforceNodeAllocatable": ["none"], "failSwapOn": False,
+    "oomScoreAdj": 0, "imageGCHighThresholdPercent": 100, "imageGCLowThresholdPercent": 99,
+    "evictionHard": {"memory.available": "0%", "nodefs.available": "0%", "nodefs.inodesFree": "0%",
+                     "imagefs.available": "0%"}}
 
 CONTAINERD = """\
 version = 2
@@ -112,11 +118,7 @@ class Node(machine.Machine):
             "authorization": {"mode": "AlwaysAllow"},
             "tlsCertFile": pki.certificate(f"kubelet-{self.name}"),
             "tlsPrivateKeyFile": pki.key(f"kubelet-{self.name}"),
-            "cgroupDriver": "cgroupfs", "cgroupRoot": f"/{self.cgroup()}",
-            "enforceNodeAllocatable": [], "failSwapOn": False, "oomScoreAdj": 0,
-            "evictionHard": {"memory.available": "0%", "nodefs.available": "0%",
-                             "nodefs.inodesFree": "0%", "imagefs.available": "0%"},
-            "imageGCHighThresholdPercent": 100, "imageGCLowThresholdPercent": 99,
+            "cgroupRoot": f"/{self.cgroup()}", **ON_SHARED_KERNEL,
             "resolvConf": f"{self.folder}/resolv.conf", "clusterDomain": "cluster.local",
             "clusterDNS": [control_plane.dns_address(self)],
             "staticPodPath": f"{self.folder}/static-pods", "maxPods": 60,
@@ -126,9 +128,7 @@ class Node(machine.Machine):
         os.makedirs(f"{self.folder}/static-pods", exist_ok=True)
         with open(f"{self.folder}/kubelet.json", "w") as file:
             json.dump(config, file, indent=2)
-        for controller in ("cpu", "cpuacct", "cpuset", "memory", "pids", "systemd"):
-            os.makedirs(f"/sys/fs/cgroup/{controller}/{self.cgroup()}", exist_ok=True)
-        self._share_cpuset()
+        self.make_cgroups()
         # Up to 1.26 it had a runtime of its own, too.
         remote = "--container-runtime=remote"
         known = netns.sh(f"{self.binaries}/kubelet", "--help")
@@ -144,8 +144,10 @@ class Node(machine.Machine):
             "--volume-plugin-dir=/var/lib/kubelet/volumeplugins",
             "--runtime-request-timeout=1m"])
 
-    def _share_cpuset(self):
-        """A new cpuset has no CPU and no memory node until it is given some."""
+    def make_cgroups(self):
+        for controller in ("cpu", "cpuacct", "cpuset", "memory", "pids", "systemd"):
+            os.makedirs(f"/sys/fs/cgroup/{controller}/{self.cgroup()}", exist_ok=True)
+        # A new cpuset has no CPU and no memory node until it is given some.
         root = "/sys/fs/cgroup/cpuset"
         for setting in ("cpuset.cpus", "cpuset.mems"):
             with open(f"{root}/{setting}") as source:

@@ -18,12 +18,12 @@ TIMEOUT_SECONDS = 3600
 MARK = re.compile(r"^(PASS|FAIL|SKIP): ", re.MULTILINE)
 
 
-def run(cluster, names, families):
+def run(cluster, names, families, profile):
     """On the cluster that is up, which stays; else on one of its own, which does not."""
     own = cluster.state is None
     count = collections.Counter()
     if own:
-        cluster.up(NODES, families)
+        cluster.up(NODES, families, profile)
     try:
         for path in _programs(names):
             count += _run_one(path)

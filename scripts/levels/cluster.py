@@ -29,29 +29,31 @@ def obstacle() -> str:
     return ""
 
 
-def job(numbers: Sequence[int], families: str) -> Job:
+def job(numbers: Sequence[int], families: str, profile: str) -> Job:
     """Runs the programs with these numbers on one new cluster."""
     programs = [name for name in sorted(os.listdir(f"{ROOT}/tests/cluster"))
                 if name.endswith("_test.py") and int(name[:2]) in numbers]
     name = " ".join(map(str, numbers))
-    return Job("cluster", families, name, functools.partial(_run, families, name, programs),
+    config = families if profile == "default" else profile
+    arguments = [f"--families={families}", f"--profile={profile}", *programs]
+    return Job("cluster", config, name, functools.partial(_run, config, name, arguments),
                Mode.ALONE)
 
 
-def _run(families: str, name: str, programs: list[str]) -> Outcome:
+def _run(config: str, name: str, arguments: list[str]) -> Outcome:
     start = time.monotonic()
     # The tests would use, and take apart, a cluster that is up under the default names.
     env = {"WEFT_KUBERNETES": KUBERNETES, **os.environ,
            "WEFT_CLUSTER_DIR": "/tmp/weft-cluster-all", "WEFT_CLUSTER_PREFIX": "wf-ka"}
-    if UPGRADE in programs and "WEFT_OLD_IMAGE" not in env and (
+    if UPGRADE in arguments and "WEFT_OLD_IMAGE" not in env and (
             old := history.last_release_image()):
         env |= {"WEFT_OLD_IMAGE": f"{old}/weave-kube.tar",
                 "WEFT_OLD_MANIFEST": f"{old}/weave-daemonset-k8s.yaml"}
-    done = subprocess.run([f"{ROOT}/scripts/cluster", "test", f"--families={families}", *programs],
+    done = subprocess.run([f"{ROOT}/scripts/cluster", "test", *arguments],
                           env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           errors="replace", check=False)
     totals = TOTALS.findall(done.stdout) or [(0, 1, 0)]
     passed, failed, skipped = (int(number or 0) for number in totals[-1])
-    return Outcome("cluster", families, name, passed, failed or int(done.returncode != 0), skipped,
+    return Outcome("cluster", config, name, passed, failed or int(done.returncode != 0), skipped,
                    time.monotonic() - start, done.stdout,
                    skips=namespaces.SKIP.findall(done.stdout))

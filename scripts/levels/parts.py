@@ -100,9 +100,9 @@ def kernel_tests(own: Sequence[kernel_guest.Program] = kernel_guest.PROGRAMS) ->
     return _of_level("kernels", lambda names: kernels.jobs(BIN, own, names))
 
 
-def cluster_tests(*numbers: int, families: str = "ipv4") -> Part:
+def cluster_tests(*numbers: int, families: str = "ipv4", profile: str = "default") -> Part:
     """The programs of tests/cluster with these numbers, on one new cluster."""
-    return _of_level("cluster", lambda _: [cluster.job(numbers, families)])
+    return _of_level("cluster", lambda _: [cluster.job(numbers, families, profile)])
 
 
 def _netns_jobs(own: Sequence[str], names: Sequence[str],

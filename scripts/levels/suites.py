@@ -135,6 +135,9 @@ SUITES = (
                   parts.cluster_tests(74)),
     _on_a_cluster("cluster-upgrade", "Kubernetes: upgrades, Helm, and the files of a release",
                   parts.cluster_tests(60), parts.cluster_tests(75, 76, 77, 80, 90)),
+    _on_a_cluster("kubeadm", "the real kubeadm: resets, an etcd restore, and kube-proxy's nftables",
+                  parts.cluster_tests(20, 25, profile="kubeadm-nftables"),
+                  parts.cluster_tests(20, 25, 85, profile="kubeadm")),
 )
 
 
