@@ -66,6 +66,9 @@ def another_cluster():
               seed_of(cluster.api)["peers"] == [peer_name(host)] != [name])
         wait_for("the old cluster's node is refused", 30,
                  lambda: "password" in old.weave("connections"))
+        wait_for("which is only advice in the new cluster", 30,
+                 lambda: "earlier cluster" in host.operator("status")[1]
+                 and host.operator("status", "--check")[0] == 0)
         check("the old peer was never listed", not is_listed(cluster, name))
         old.signal(signal.SIGKILL)
         for number in range(3):

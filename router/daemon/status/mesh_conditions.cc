@@ -49,6 +49,22 @@ std::string advice_on(gossip::RefusedSecret secret) {
   return "";
 }
 
+Condition refusal(const Snapshot& snapshot, const gossip::LinkStatus& link,
+                  const std::string& subject, const std::string& reason) {
+  const std::string text = "a connection from " + subject + " was refused: " + reason;
+  // A node dials all nodes of its cluster, so a failed target shows if one of those is affected.
+  if (snapshot.on_node && (link.refused_secret == gossip::RefusedSecret::unsure ||
+                           link.refused_secret == gossip::RefusedSecret::foreign)) {
+    return Condition::advice("connection-refused"_code,
+                             text +
+                                 "; if it is a node of an earlier cluster, reset it, and if it "
+                                 "is a standalone member, copy the Secret's password to it",
+                             subject);
+  }
+  return Condition::problem("connection-refused"_code, text + advice_on(link.refused_secret),
+                            subject);
+}
+
 Condition yielded_clone(const Snapshot& snapshot) {
   const std::string uuid = printable(snapshot.machine_uuid);
   const std::string advice =
@@ -208,15 +224,13 @@ bool add_links(const Snapshot& snapshot, Conditions& out) {
         break;
       }
       case gossip::LinkProblem::refused:
-        refused.push_back(Condition::problem("connection-refused"_code,
-                                             "a connection from " + subject + " was refused: " +
-                                                 words.reason + advice_on(link.refused_secret),
-                                             subject));
+        refused.push_back(refusal(snapshot, link, subject, words.reason));
         break;
     }
   }
   append_some(out, std::move(pending), "connections carry no data yet");
   append_some(out, std::move(targets), "direct peers cannot be reached");
+  std::ranges::stable_sort(refused, std::greater(), &Condition::severity);
   append_some(out, std::move(refused), "hosts tried to connect and were refused");
   return waits;
 }

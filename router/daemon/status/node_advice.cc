@@ -27,6 +27,8 @@ constexpr std::array kNodeAdvice{
                "check that the other nodes' weave-net pods run, and that this node reaches them"},
     NodeAdvice{"put the current one into the password file",
                "check that the Secret has the current one"},
+    NodeAdvice{"put the newest into the password file",
+               "check that both hosts have the Secret's password"},
     NodeAdvice{"restart weaver", "delete this node's weave-net pod"},
 };
 
