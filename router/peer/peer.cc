@@ -27,6 +27,14 @@ bool brings_address(const ipam::Request& request) {
          (claim != nullptr && !claim->no_error_on_unknown);
 }
 
+// 0 if there is no ring.
+std::uint64_t hash_of_owners(const ipam::RingData& ring) {
+  std::uint64_t hash = 0;
+  for (const ipam::RingEntry& entry : ring.entries)
+    hash = mix(mix(hash ^ entry.token.value) ^ entry.peer.value());
+  return hash;
+}
+
 }  // namespace
 
 ipam::effect::Refused untold() {
@@ -354,6 +362,10 @@ void Peer::deliver(TimePoint now, gossip::ChannelMessage& message, gossip::Effec
   }
   // This may be a request for space. Its sender asks again, as for any lost message.
   if (muted_ && message.delivery == gossip::Delivery::unicast) return;
+  const bool is_repair = (message.delivery == gossip::Delivery::gossip ||
+                          message.delivery == gossip::Delivery::neighbour) &&
+                         node_.topology().peers().size() <= gossip::LinkPlan::kFullMeshMax;
+  const std::uint64_t owners = is_repair ? hash_of_owners(allocator_->ring_data()) : 0;
   ipam::Effects asked;
   ipam::Refusal refused;
   switch (message.delivery) {
@@ -377,6 +389,12 @@ void Peer::deliver(TimePoint now, gossip::ChannelMessage& message, gossip::Effec
   }
   carry(now, asked, raised, out);
   if (refused) node_.on_channel_error(now, message.link, *refused, raised);
+  if (owners == 0 || muted_ || owners == hash_of_owners(allocator_->ring_data())) return;
+  // We had missed a donation, as in a partition, and so may our other neighbors have. Until their
+  // next periodic comparison, one of them might allocate from that range.
+  for (const auto& [neighbor, comparison] : node_.comparisons(gossip::Channel::ipam)) {
+    if (neighbor != message.source) node_.compare(now, gossip::Channel::ipam, neighbor, raised);
+  }
 }
 
 void Peer::hear_of_pods(TimePoint now, gossip::ChannelMessage& message, gossip::Effects& raised) {
