@@ -53,6 +53,12 @@ Roster draft_roster(const Members& members, const Directory& directory, std::uin
     });
     return out;
   }
+  // A forged admission can name an ephemeral keeper. After its expiry, nobody could end the lease.
+  RemovalRequest expired{.signer = members.name()};
+  for (const auto& [name, guest] : out.hosts) {
+    if (guests.expiries().contains(guest.lease.keeper)) expired.hosts.insert(guest.lease.keeper);
+  }
+  pass_on_leases(expired, out);
   // Closing an invitation evicts those of its guests that this host has not heard of.
   const bool may_close = directory.is_complete();
   for (Invitation one : guests.roster().invitations) {
