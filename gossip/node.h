@@ -286,7 +286,7 @@ class Node {
   void log(LogLevel level, const PeerLink& link, std::string text) const;
 
   // node_clones.cc
-  // For two hosts with one name. Returns whether the newcomer was told to yield.
+  // For two links with one name. Returns true if it closed the newcomer, which is a clone.
   bool order_clone_out(PeerLink& newcomer, PeerLink& current);
   void on_yield_order(const PeerLink& from);
   // Its links are closed at the end of the event.

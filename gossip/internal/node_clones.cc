@@ -4,15 +4,20 @@
 
 namespace weft::gossip {
 
+// `newcomer` has just completed a handshake, so it is alive. It need not collide with `current`:
+// behind one NAT router, each of the two looks like a restart of the other.
 bool Node::order_clone_out(PeerLink& newcomer, PeerLink& current) {
   const auto key = newcomer.stream->peer();
   if (!key || key != current.stream->peer() || newcomer.theirs->moved == current.theirs->moved)
     return false;
-  // A newcomer has just completed a handshake, so it is alive.
   const bool is_newcomer = newcomer.theirs->moved;
   if (is_newcomer && !current.rivals.on_rival(newcomer.theirs->uid)) return false;
   outbox_.send(is_newcomer ? newcomer : current, Tag::yield, {});
-  return is_newcomer;
+  if (!is_newcomer) return false;
+  collision_.reset();
+  failed_inbound_.forget(newcomer.remote.ip, newcomer.theirs->name, newcomer.theirs->nickname);
+  close_link(newcomer.id, {.reason = "it is a clone", .end = LinkEnd::duplicate});
+  return true;
 }
 
 // A token is easier to get than membership, so its holder's word is not enough.

@@ -241,9 +241,12 @@ std::optional<LinkEnding> Node::refuse(PeerLink& link, const Introduction& their
   auto refusal =
       check_encounter({.ours = ours, .theirs = theirs, .local = link.local, .remote = link.remote});
   if (refusal) {
+    const bool is_twin = refusal->collision && host_key() && link.stream->peer() == host_key();
+    if (is_twin && !theirs.moved) yield_to_original(link);
+    if (is_twin && theirs.moved && config_.machine == MachineState::unchanged)
+      return LinkEnding{.reason = "it is a clone of this host", .end = LinkEnd::duplicate};
     if (refusal->collision) {
       collision_ = {now_, refusal->reason, config_.name, {{link.remote.ip, theirs.nickname}}};
-      if (!theirs.moved && host_key() && link.stream->peer() == host_key()) yield_to_original(link);
     }
     const LinkCause cause = refusal->ourselves ? LinkCause::own_address : LinkCause::other;
     return LinkEnding{.reason = refusal->reason,
@@ -268,6 +271,7 @@ bool Node::make_room(PeerLink& link) {
   const PeerName peer = link.theirs->name;
   PeerLink* other = links_.neighbour(peer);
   if (other == nullptr) return admit_at_limit(link);
+  if (order_clone_out(link, *other)) return false;
   const auto is_public_address_of = [&](const PeerLink& one, const PeerLink& inside) {
     const auto outside = book_.public_address(peer, inside.remote.ip);
     return outside && outside->ip == one.remote.ip;
@@ -315,11 +319,6 @@ void Node::refuse_double(PeerLink& link, PeerLink& other) {
       {{link.remote.ip, link.theirs->nickname}, {other.remote.ip, other.theirs->nickname}}};
   // If the old process is gone, its host answers this with a reset.
   outbox_.send(other, Tag::heartbeat, {});
-  if (order_clone_out(link, other)) {
-    collision_.reset();
-    failed_inbound_.forget(link.remote.ip, link.theirs->name, link.theirs->nickname);
-    return close_link(link.id, {.reason = reason, .end = LinkEnd::duplicate});
-  }
   if (link.stream->peer())
     outbox_.send(link, Tag::trust, trust::write_message(trust::Refused{trust::Verdict::taken}));
   close_link(link.id, LinkEnding{.reason = reason, .cause = LinkCause::name_collision});

@@ -71,4 +71,14 @@ def a_clone_yields_to_its_original():
                  lambda: is_linked("h3") and allocates("h3"))
 
 
-main(a_clone_yields_to_its_original)
+def a_clone_behind_the_same_nat_yields():
+    with running("--hosts", "3", "--password", "x", "--nat", "open,same,same"):
+        copy_h2_to_h3()
+        lab("start", "h2", "--", "--no-discovery")
+        wait_for("the original is connected", 30, lambda: is_linked("h2"))
+        lab("start", "h3", "--", "--no-discovery")
+        wait_for("the clone yields", 30, lambda: "is a clone" in status("h3"))
+        wait_for("the original's container is reachable", 30, lambda: pods_talk("p1", "p2"))
+
+
+main(a_clone_yields_to_its_original, a_clone_behind_the_same_nat_yields)

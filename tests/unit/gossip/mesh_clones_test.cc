@@ -55,12 +55,12 @@ TEST_CASE("clones: several clones of a connected host yield, and stay out when i
 }
 
 TEST_CASE("clones: a clone yields when it meets its original directly") {
-  Mesh mesh;
+  Clones mesh;
   mesh.start(2, copy_on(unchanged));
   mesh.start(3, copy_on(changed), {"10.99.0.2"});
   mesh.run_for(1s);
   CHECK(mesh.node(3).yielded());
-  CHECK_FALSE(mesh.node(2).yielded());
+  CHECK_FALSE(mesh.has_collision(2));
 }
 
 TEST_CASE("clones: a host that has moved does not yield to its old machine's dead connection") {
