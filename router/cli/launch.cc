@@ -432,7 +432,7 @@ Result<void, Failure> check_stoppable(const Context& context,
   if (weaver && parent_name(weaver->pid) == "weave-kube") {
     return Failure{"weave-kube runs weaver (pid " + std::to_string(weaver->pid) +
                    ") and would start it again: delete its DaemonSet first. To reset only this "
-                   "node, drain it, delete /var/lib/weave on it, and reboot it"};
+                   "node, drain it, delete /var/lib/weave on it, reboot it, and uncordon it"};
   }
   return {};
 }

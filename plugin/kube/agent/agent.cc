@@ -241,20 +241,20 @@ void Agent::start_machines(PeerName own) {
   stand_in_ = stand_in_for_weaver(
       loop_, options_.daemon, options_.launch.node_name, [this] { return notices(); }, log_);
   const auto& launch = options_.launch;
-  seed_.emplace(Seed::Config{.own = own,
-                             .range = launch.range,
-                             .forced_init = launch.forced_init,
-                             .range_fault = options_.service_overlap,
-                             .patience = elector_.fresh() ? kSeedPatienceFresh : kSeedPatience,
-                             .name_space = options_.name_space},
-                Seed::Stored{.ring = state_.ring,
-                             .listed_in = state_.listed_in,
-                             .from_weave = state_.from_weave,
-                             .listed_by_weave = state_.listed_by_weave,
-                             .cluster = state_.cluster,
-                             .is_doubtful = !elector_.fresh() && state_.is_doubtful(authority_of(
-                                                                     options_.cluster.ca_file))},
-                rng_, machines_.ids());
+  seed_.emplace(
+      Seed::Config{.own = own,
+                   .range = launch.range,
+                   .forced_init = launch.forced_init,
+                   .range_fault = options_.service_overlap,
+                   .patience = elector_.fresh() ? kSeedPatienceFresh : kSeedPatience,
+                   .name_space = options_.name_space},
+      Seed::Stored{.ring = state_.ring,
+                   .listed_in = state_.listed_in,
+                   .from_weave = state_.from_weave,
+                   .listed_by_weave = state_.listed_by_weave,
+                   .cluster = state_.cluster,
+                   .is_doubtful = state_.is_doubtful(authority_of(options_.cluster.ca_file))},
+      rng_, machines_.ids());
   machines_.add(*seed_);
   if (launch.needs_service_range)
     services_.emplace(loop_, machines_, state_.service_ranges, [this] { on_service_ranges(); });

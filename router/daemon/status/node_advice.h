@@ -9,7 +9,7 @@
 namespace weft::daemon {
 
 inline constexpr std::string_view kResetNode =
-    "drain the node, delete /var/lib/weave on it, and reboot it";
+    "drain the node, delete /var/lib/weave on it, reboot it, and uncordon it";
 
 void adapt_to_node(Conditions& conditions);
 
