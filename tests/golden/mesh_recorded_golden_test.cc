@@ -101,6 +101,7 @@ void check_message(const nlohmann::json& c) {
     case Tag::delta:
     case Tag::trust:
     case Tag::suspicion:
+    case Tag::yield:
     case Tag::next_key:
       break;
   }
