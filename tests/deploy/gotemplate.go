@@ -79,6 +79,9 @@ func main() {
 		"replace": func(from, to, text string) string {
 			return strings.ReplaceAll(text, from, to)
 		},
+		"contains": func(part, text string) bool {
+			return strings.Contains(text, part)
+		},
 		"float64": func(text string) float64 {
 			number, _ := strconv.ParseFloat(text, 64)
 			return number
