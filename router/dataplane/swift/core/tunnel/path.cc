@@ -54,9 +54,11 @@ std::optional<TimePoint> Path::lost_at() const {
     return std::nullopt;
   }
   if (quality_.congested()) return silent_from_ + kSilenceMaxCongested;
-  // A queue that already holds seconds of data can grow by as much again.
-  return silent_from_ + std::clamp<Duration>(4 * round_trip_.value_or(Duration()), silence_max(),
-                                             kSilenceMaxCongested);
+  // The urgent heartbeats need a round trip to be answered. A queue that already holds seconds of
+  // data can grow by as much again.
+  const Duration round_trip = round_trip_.value_or(Duration());
+  return silent_from_ + std::min<Duration>(std::max(silence_max() + round_trip, 4 * round_trip),
+                                           kSilenceMaxCongested);
 }
 
 // A host that runs late itself does not add to its load.

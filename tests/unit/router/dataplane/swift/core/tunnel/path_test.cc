@@ -82,6 +82,21 @@ TEST_CASE("swift path: noise: a tenth of all datagrams lost does not bring it do
   }
 }
 
+TEST_CASE("swift path: overload: behind a long queue, the last heartbeats have time to return") {
+  TwoEnds ends(4);
+  ends.run_for(5s);
+  ends.faults.delay = 300ms;
+  ends.run_for(10s);
+  const std::size_t asked = ends.dialler.asked_at.size();
+  REQUIRE(ends.run_until([&] { return ends.dialler.asked_at.size() > asked; }, 2s));
+  const auto is_lost = [&] { return !ends.dialler.tunnel->up(); };
+  ends.run_for(600ms);  // until that heartbeat is answered
+  ends.faults.blocked_there = true;
+  CHECK_FALSE(ends.run_until(is_lost, 2800ms));
+  ends.faults.blocked_there = false;
+  CHECK_FALSE(ends.run_until(is_lost, 5s));
+}
+
 TEST_CASE("swift path: loss: the share of lost heartbeats is told, and none while there are few") {
   TwoEnds ends(8);
   ends.run_for(5s);
