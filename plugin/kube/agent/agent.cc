@@ -253,7 +253,8 @@ void Agent::start_machines(PeerName own) {
                    .from_weave = state_.from_weave,
                    .listed_by_weave = state_.listed_by_weave,
                    .cluster = state_.cluster,
-                   .is_doubtful = state_.is_doubtful(authority_of(options_.cluster.ca_file))},
+                   .is_doubtful = state_.is_doubtful(authority_of(options_.cluster.ca_file)),
+                   .listed_at = state_.listed_at},
       rng_, machines_.ids());
   machines_.add(*seed_);
   if (launch.needs_service_range)

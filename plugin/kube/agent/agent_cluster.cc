@@ -31,6 +31,7 @@ void Agent::on_effect(const Effect& effect) {
   if (const auto* listed = std::get_if<StoreListed>(&effect)) {
     AgentState state = state_;
     state.listed_in = listed->config_map_uid;
+    state.listed_at = listed->version;
     return store(state);
   }
   if (const auto* tell = std::get_if<Tell>(&effect)) {

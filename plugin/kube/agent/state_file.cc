@@ -65,7 +65,8 @@ AgentState StateFile::load() const {
                    .service_ranges = text_of(*json, "serviceRanges"),
                    // Weave may have made the node a member of another cluster, with running pods.
                    .cluster = weave_ran_since() ? "" : text_of(*json, "cluster"),
-                   .authority = text_of(*json, "authority")};
+                   .authority = text_of(*json, "authority"),
+                   .listed_at = number_of(*json, "listedAt").value_or(0)};
   for (const Json& node : array_of(*json, "remoteNodes")) {
     if (node.is_string()) state.remote_nodes.insert(node.get<std::string>());
   }
@@ -86,7 +87,8 @@ Result<> StateFile::store(const AgentState& state) const {
   const Json json = {{"served", state.served},      {"ring", state.ring},
                      {"listedIn", state.listed_in}, {"fromWeave", state.from_weave},
                      {"remoteNodes", remote},       {"serviceRanges", state.service_ranges},
-                     {"cluster", state.cluster},    {"authority", state.authority}};
+                     {"cluster", state.cluster},    {"authority", state.authority},
+                     {"listedAt", state.listed_at}};
   return os::replace_file(path_, print(json) + "\n", {.mode = kMode});
 }
 

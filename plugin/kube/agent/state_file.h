@@ -21,6 +21,7 @@ struct AgentState {
   std::string service_ranges{};          // see ServiceRangePoll
   std::string cluster{};                 // see ClusterId; empty: not known
   std::string authority{};               // authority_of() that cluster, when it was last confirmed
+  std::int64_t listed_at = 0;            // the latest list_version() that included us
 
   // A new cluster has a new certificate authority, which shows without the API server. It is no
   // proof, because a cluster may also replace its own.

@@ -71,6 +71,7 @@ struct WantReport {};
 // Seed::Stored at the next start.
 struct StoreListed {
   std::string config_map_uid;
+  std::int64_t version = 0;  // list_version()
 };
 
 // How to start the daemon; once for each Seed.

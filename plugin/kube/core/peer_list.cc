@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "plugin/kube/core/objects.h"
 
 namespace weft::kube {
@@ -11,6 +12,7 @@ namespace {
 
 constexpr std::string_view kPrefix = "kube-peers.weave.works/";
 constexpr const char* kListKey = "kube-peers.weave.works/peers";
+constexpr const char* kVersionKey = "peer-list-version";
 
 const Json* annotations_of(const Json& config_map) {
   const Json* meta = member(config_map, "metadata");
@@ -81,6 +83,17 @@ void write_peer_list(Json& config_map, const PeerList& list) {
   annotations_in(config_map)[kListKey] = text_of_list(entries);
 }
 
+std::int64_t list_version(const Json& config_map) {
+  constexpr std::uint64_t kVersionMax = std::uint64_t{1} << 53U;
+  const auto version = parse_u64(text_of(object_of(config_map, "data"), kVersionKey));
+  return version && *version < kVersionMax ? static_cast<std::int64_t>(*version) : 0;
+}
+
+void raise_list_version(Json& config_map, std::int64_t at_least) {
+  const std::int64_t version = std::max(list_version(config_map) + 1, at_least);
+  object_in(config_map, "data")[kVersionKey] = std::to_string(version);
+}
+
 std::string lock_key(std::string_view peer_name) {
   constexpr std::string_view kAllowed =
       "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_./";
@@ -105,6 +118,7 @@ bool list_peer(Json& config_map, PeerList& list, const ListedPeer& peer) {
   if (list.contains(peer.peer_name) || !has_room(config_map, peer)) return false;
   list.peers.push_back(peer);
   write_peer_list(config_map, list);
+  raise_list_version(config_map);
   return true;
 }
 

@@ -10,6 +10,7 @@
 // ConfigMap as JSON and leave everything else in it alone.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -42,6 +43,13 @@ struct PeerList {
 // the addresses of its peers depend on it.
 Result<PeerList> read_peer_list(const Json& config_map);
 void write_peer_list(Json& config_map, const PeerList& list);
+
+// Weft's own addition to the ConfigMap's data. Only an etcd restore lowers it. So a peer that is
+// missing from a lower version than it has seen was not removed: the backup is older than its
+// entry.
+std::int64_t list_version(const Json& config_map);
+// Adds 1, or more to reach `at_least`.
+void raise_list_version(Json& config_map, std::int64_t at_least = 0);
 
 std::string lock_key(std::string_view peer_name);
 std::optional<std::string> lock_holder(const Json& config_map, std::string_view peer_name);

@@ -64,15 +64,17 @@ void Reclaim::want_report(TimePoint now, Effects& out) {
   out.emplace_back(WantReport{});
 }
 
+bool Reclaim::was_listed_in(const Json& object) const {
+  return !listed_in_.empty() && listed_in_ == uid_of(object) && list_version(object) >= listed_at_;
+}
+
 bool Reclaim::edit_listed(Json& object) {
   auto list = read_peer_list(object);
   if (!list) {
     last_error_ = to_string(list.error());
     return false;
   }
-  const std::string uid = uid_of(object);
-  const bool was_listed = !listed_in_.empty() && listed_in_ == uid;
-  if (was_listed && !list->contains(config_.own.text())) return false;  // heed_list says why
+  if (was_listed_in(object)) return false;  // if we are missing, heed_list says why
   return list_peer(object, *list, {config_.own.text(), config_.own_node});
 }
 
@@ -181,22 +183,25 @@ void Reclaim::lock(TimePoint now, Effects& out) {
   job_->request = {};
   job_->deadline.reset();
   object_.begin(
-      now, [this](Json& object) { return edit_lock(object); }, out);
+      now, [this, now](Json& object) { return edit_lock(now, object); }, out);
 }
 
-bool Reclaim::edit_lock(Json& object) {
+bool Reclaim::edit_lock(TimePoint now, Json& object) {
   job_->lock = LockOutcome::held_by_other;
   auto list = read_peer_list(object);
   if (!list) {
     last_error_ = to_string(list.error());
     return false;
   }
-  const bool was_listed = listed_in_ == uid_of(object);
-  if (was_listed && !list->contains(config_.own.text())) return false;
+  if (was_listed_in(object) && !list->contains(config_.own.text())) return false;
   // A lock counts only while its holder is listed.
   const bool added = list_peer(object, *list, {config_.own.text(), config_.own_node});
   job_->lock = take_lock(object, *list, job_->peer.text(), config_.own.text());
-  return added || job_->lock == LockOutcome::taken;
+  if (job_->lock != LockOutcome::taken) return added;
+  // After a restore, that peer may know a higher version. The clock is higher than any.
+  constexpr std::int64_t kVersionsPerSecond = 1000;
+  raise_list_version(object, config_.wall.unix_seconds(now) * kVersionsPerSecond);
+  return true;
 }
 
 void Reclaim::on_locked(TimePoint now, Effects& out) {
@@ -263,11 +268,10 @@ void Reclaim::end_job(TimePoint now, Duration pause, Effects& out) {
 
 void Reclaim::on_config_map(TimePoint now, Json object, Effects& out) {
   auto list = read_peer_list(object);
-  const std::string uid = uid_of(object);
   config_map_ = std::move(object);
   list_ = list ? *list : PeerList{};
   if (list) {
-    heed_list(uid, out);
+    heed_list(*config_map_, out);
     heed_room(out);
   }
   if (!job_) return evaluate(now, out);
@@ -285,13 +289,14 @@ void Reclaim::on_config_map(TimePoint now, Json object, Effects& out) {
   }
 }
 
-void Reclaim::heed_list(const std::string& uid, Effects& out) {
+void Reclaim::heed_list(const Json& object, Effects& out) {
   const bool listed = list_.contains(config_.own.text());
-  if (listed && listed_in_ != uid) {
-    listed_in_ = uid;
-    out.emplace_back(StoreListed{uid});
+  if (listed && (listed_in_ != uid_of(object) || listed_at_ != list_version(object))) {
+    listed_in_ = uid_of(object);
+    listed_at_ = list_version(object);
+    out.emplace_back(StoreListed{.config_map_uid = listed_in_, .version = listed_at_});
   }
-  if (listed || evicted_ || listed_in_.empty() || listed_in_ != uid) return;
+  if (listed || evicted_ || !was_listed_in(object)) return;
   evicted_ = true;
   last_error_ =
       "another peer took over this peer's addresses, since its node " + config_.own_node +

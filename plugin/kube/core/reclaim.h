@@ -102,6 +102,7 @@ class Reclaim {
   void refresh(TimePoint now, Effects& out);
   void want_report(TimePoint now, Effects& out);
   std::optional<TimePoint> next_report() const;
+  bool was_listed_in(const Json& object) const;
   bool edit_listed(Json& object);
   void evaluate(TimePoint now, Effects& out);
   void watch_departed(TimePoint now);
@@ -110,7 +111,7 @@ class Reclaim {
   bool lock_is_ours(PeerName peer) const;
   void begin(TimePoint now, PeerName peer, const Departed& departed, Effects& out);
   void lock(TimePoint now, Effects& out);
-  bool edit_lock(Json& object);
+  bool edit_lock(TimePoint now, Json& object);
   void on_locked(TimePoint now, Effects& out);
   void forget(TimePoint now, Effects& out);
   void unlock(TimePoint now, Effects& out);
@@ -118,7 +119,7 @@ class Reclaim {
   void on_config_map(TimePoint now, Json object, Effects& out);
   void on_verified(TimePoint now, const HttpResponse& response, Effects& out);
   void on_job_deadline(TimePoint now, Effects& out);
-  void heed_list(const std::string& uid, Effects& out);
+  void heed_list(const Json& object, Effects& out);
   void heed_room(Effects& out);
   void log(LogLevel level, const std::string& text, Effects& out);
 
@@ -135,6 +136,7 @@ class Reclaim {
   std::optional<Json> config_map_;         // as last read
   PeerList list_;                          // from the ConfigMap
   std::string listed_in_;                  // UID of the ConfigMap that lists us
+  std::int64_t listed_at_ = 0;             // its list_version() then
   bool evicted_ = false;
   std::string list_full_;
   std::set<PeerName> ours_;  // cluster_peers() at any time, while the mesh knows them

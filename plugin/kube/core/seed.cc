@@ -98,12 +98,13 @@ void Seed::check(TimePoint now, Effects& out) {
 }
 
 // Whether others took our addresses while we were away: the list that included us, in the same
-// ConfigMap, now names others and not us. An empty list, or one in a new ConfigMap, proves nothing.
-// Weave did not note which ConfigMap it was.
+// ConfigMap, now names others and not us. An empty list, a restored one, or one in a new ConfigMap
+// proves nothing. Weave did not note which ConfigMap it was.
 bool Seed::was_removed(const Json& object) const {
   if (stored_.listed_in.empty() && !stored_.listed_by_weave) return false;
   auto meta = parse_meta(object);
   if (!meta || (!stored_.listed_by_weave && meta->uid != stored_.listed_in)) return false;
+  if (!stored_.listed_by_weave && list_version(object) < stored_.listed_at) return false;
   auto list = read_peer_list(object);
   return list && !list->peers.empty() && !list->contains(config_.own.text());
 }

@@ -66,6 +66,7 @@ class Seed {
     std::string cluster{};  // StateConfirmed; empty: not known
     // There are signs of another cluster, so the daemon must not start without the API server.
     bool is_doubtful = false;
+    std::int64_t listed_at = 0;  // StoreListed
   };
   Seed(Config config, Stored stored, Rng& rng, RequestIds& ids);
 

@@ -265,7 +265,11 @@ TEST_CASE("agent state: kept, and not believed without weaver's") {
   const StateFile file(folder.path + "/weave-net");
   CHECK(file.load() == AgentState{});
   folder.write("weave-netweft.db", "ring");
-  const AgentState state{.served = true, .ring = true, .listed_in = "uid", .remote_nodes = {"a"}};
+  const AgentState state{.served = true,
+                         .ring = true,
+                         .listed_in = "uid",
+                         .remote_nodes = {"a"},
+                         .listed_at = 1'800'000'000'000};
   CHECK(file.store(state));
   CHECK(file.load() == state);
   fs::remove(folder.path + "/weave-netweft.db");

@@ -259,6 +259,42 @@ TEST_CASE("reclaim: eviction: who was taken for gone says so and does not list i
   CHECK(c.agent(1).told.empty());
 }
 
+TEST_CASE("reclaim: restore: nodes that joined after an etcd snapshot list themselves again") {
+  Cluster c(1, 0);
+  c.add_node(1);
+  c.run(minutes(2));
+  const Json snapshot = *c.world.api.find(kMapPath);
+  for (int number = 2; number <= 5; ++number)
+    c.add_node(number);
+  c.run(minutes(2));
+  c.world.api.put(kMapPath, snapshot);
+  c.run(minutes(3));
+  for (int number = 1; number <= 5; ++number) {
+    CAPTURE(number);
+    CHECK(c.listed().contains(peer_of(number).text()));
+    CHECK(c.agent(number).told.empty());
+  }
+  CHECK(c.mesh.takeovers.empty());
+}
+
+TEST_CASE("reclaim: restore: a takeover afterward raises the list's version above all earlier") {
+  Cluster c(1, 0);
+  c.add_node(1);
+  c.run(minutes(2));
+  const Json snapshot = *c.world.api.find(kMapPath);
+  for (int number = 2; number <= 5; ++number)
+    c.add_node(number);
+  c.run(minutes(2));
+  c.delete_node(2);
+  c.run(minutes(3));
+  const std::int64_t seen = list_version(*c.world.api.find(kMapPath));
+  c.world.api.put(kMapPath, snapshot);
+  c.delete_node(5);
+  c.run(minutes(3));
+  CHECK(all_back(c, {2, 5}));
+  CHECK(list_version(*c.world.api.find(kMapPath)) > seen);
+}
+
 TEST_CASE("reclaim: damage: a list of peers that cannot be read stops all takeovers") {
   Cluster c(1, 0);
   c.add_node(1);

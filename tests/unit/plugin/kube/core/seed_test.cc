@@ -281,6 +281,25 @@ TEST_CASE(
   CHECK(with.decisions.size() == 1);
 }
 
+TEST_CASE("seed: removed: a node keeps its state if a restored list is older than its entry") {
+  for (const bool is_restored : {true, false}) {
+    World world(1, 0);
+    Json map = {{"metadata", {{"name", "weave-net"}}}};
+    PeerList list;
+    list_peer(map, list, {peer(2).text(), "n2"});
+    const Json snapshot = map;
+    list_peer(map, list, {peer(1).text(), "n1"});
+    const std::int64_t listed_at = list_version(map);
+    forget_listed(map, list, peer(1).text());
+    world.api.put(kPath, is_restored ? snapshot : map);
+    const std::string uid = text_of(world.api.find(kPath)->at("metadata"), "uid");
+    Agent agent(world, 1, {.ring = true, .listed_in = uid, .listed_at = listed_at});
+    world.run_until(world.now + seconds(5));
+    REQUIRE(agent.decisions.size() == 1);
+    CHECK(agent.decisions.front().discard_state == !is_restored);
+  }
+}
+
 TEST_CASE("seed: removed: who was taken for gone gives up its old addresses, and only then") {
   struct Case {
     const char* name;
