@@ -101,7 +101,7 @@ SUITES = (
           [parts.histories(1_000, is_new=True), parts.membership_histories(10_000, 10_000),
            parts.mutants()]),
     Suite("chaos", "the stored chaos deployments that CI lacks, and new seeds",
-          [parts.netns(["chaos"], _has("slow"))]),
+          [parts.netns(["chaos"], _has("slow"), FULL_SIZE)]),
     Suite("breakages", "deliberate bugs that the chaos test must find",
           [parts.netns(["chaos"], _has("judge"))]),
     Suite("slow", "the namespace cases that are marked as slow",

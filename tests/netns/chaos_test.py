@@ -13,15 +13,16 @@ from netlab import release
 
 Case = collections.namedtuple("Case", "arguments lines marks")
 AT_ONCE = 4
-NEW_SEEDS = 6
+NEW_SEEDS = 12
 
 
 def all_cases():
     cases = {name: Case(["--replay", one.path], one.lines, [] if one.is_in_ci else ["slow"])
              for name, one in stored.deployments().items()}
-    for number in range(NEW_SEEDS):
-        cases[f"new-seed-{number + 1}"] = Case(["--seeds", str(history.first_seed() + number)], [],
-                                               ["slow", "released"])
+    # One case, because the bound on undecided verdicts is about the mix of many seeds.
+    first = history.first_seed()
+    cases["new-seeds"] = Case(["--seeds", f"{first}..{first + NEW_SEEDS - 1}"], [],
+                              ["slow", "released"])
     with open(KNOWN_FAILURES, encoding="utf-8") as file:
         for one in known.parse(file.read(), KNOWN_FAILURES):
             cases[f"known-{one.name}"] = Case(["--known", one.name], one.lines, [])
@@ -38,19 +39,15 @@ def main(names):
         return 0
     if unknown := sorted({*names} - {*cases}):
         sys.exit(f"no case is named {', '.join(unknown)}; --list prints the names")
-    arguments, seeds = [], []
+    arguments = []
     for name in names or cases:
         if deployment.needs_release(cases[name].lines) and not release.DIRECTORY:
             print(f"SKIP: {name} needs WEFT_RELEASED", flush=True)
-        elif cases[name].arguments[0] == "--seeds":
-            seeds.append(cases[name].arguments[1])
         else:
             arguments += cases[name].arguments
-    if seeds:
-        arguments += ["--seeds", ",".join(seeds)]
     if not arguments:
         return 0
-    jobs = min(len(names or cases), AT_ONCE)
+    jobs = AT_ONCE if "--seeds" in arguments else min(len(names or cases), AT_ONCE)
     return min(chaos.main(["--no-build", "--brief", "--reduce=0", f"--jobs={jobs}", *arguments]), 1)
 
 
