@@ -190,7 +190,8 @@ TEST_CASE("swift worker: load: frames pass in order and unharmed while keys and 
       while (next[queue] < number) {
         const auto frame = b.injected(queue, 5000);
         REQUIRE(frame);
-        CHECK(*frame == frame_of(0, queue, next[queue]));
+        CHECK(number_of(*frame) == next[queue]);
+        CHECK(*frame == frame_of(0, queue, number_of(*frame)));
         next[queue] = number_of(*frame) + 1;
       }
       while (a.injected(queue, 0))
