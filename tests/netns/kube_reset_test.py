@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """weave-kube on nodes that keep their disk and bridge while their cluster is replaced."""
+import copy
 import json
 import os
 import re
@@ -11,6 +12,8 @@ from harness import check, main, netns, require, wait_for
 from kube_lab import RANGE, Cluster, seed_of
 
 OTHER_RANGE = "10.244.0.0/16"
+WEAVES_STATE = f"{os.path.dirname(os.path.abspath(__file__))}/../golden/weave-netdata-host1.db"
+WEAVES_NAME = "7a:00:00:00:00:01"
 ON_NODE = {"KUBERNETES_SERVICE_HOST": "10.96.0.1", "KUBERNETES_SERVICE_PORT": "443"}
 
 
@@ -115,6 +118,44 @@ def late_api_server():
                  lambda: host.ready() and peer_name(host) == name)
 
 
+def restored_etcd():
+    with Cluster(2, tls=False) as cluster:
+        first, newer = cluster.hosts
+        store = cluster.api.store
+        cluster.api_up()
+        start(first)
+        wait_for("the first node is listed", 20, lambda: is_listed(cluster, peer_name(first)))
+        backup = copy.deepcopy(store.get("configmaps", "weave-net", "kube-system"))
+        start(newer)
+        name, gateway = peer_name(newer), gateways(newer)
+        wait_for("a node joins after the backup", 20, lambda: is_listed(cluster, name))
+        stop(newer)
+        store.put("configmaps", backup)
+        start(newer)
+        check("it keeps its name and gateway after the restore",
+              (peer_name(newer), gateways(newer)) == (name, gateway))
+        wait_for("it is listed again, and healthy", 30,
+                 lambda: is_listed(cluster, name) and newer.operator("status", "--check")[0] == 0)
+
+
+def state_of_weave():
+    with Cluster(1, tls=False) as cluster:
+        host, = cluster.hosts
+        shutil.copy(WEAVES_STATE, f"{host.root}/weavedb/weave-netdata.db")
+        new_cluster(cluster, "first")
+        cluster.api_up()
+        for when in ("after the migration", "after a restart"):
+            start(host)
+            check(f"a node has Weave's peer name {when}", peer_name(host) == WEAVES_NAME,
+                  peer_name(host))
+            wait_for("it is listed", 20, lambda: is_listed(cluster, WEAVES_NAME))
+            stop(host)
+        new_cluster(cluster, "second")
+        start(host)
+        check("in a new cluster, it does not import Weave's state again",
+              peer_name(host) != WEAVES_NAME)
+
+
 def foreign_gateway():
     with Cluster(2, tls=False) as cluster:
         cleaned, first = cluster.hosts
@@ -145,4 +186,5 @@ def another_pod_cidr():
                  and "PodCidrDiffers" in cluster.api.reasons(host.name))
 
 
-main(another_cluster, late_api_server, foreign_gateway, another_pod_cidr)
+main(another_cluster, late_api_server, restored_etcd, state_of_weave, foreign_gateway,
+     another_pod_cidr)
