@@ -17,6 +17,7 @@ from levels.history import LAST_RELEASE
 
 OLD_IMAGE = os.environ.get("WEFT_OLD_IMAGE")
 OLD_MANIFEST = os.environ.get("WEFT_OLD_MANIFEST")
+OLD_COMMIT = os.environ.get("WEFT_OLD_COMMIT", LAST_RELEASE)  # for its chart
 READY_AGAIN_SECONDS = 120
 # As in a rolling restart: half a second without a path, twice, and TCP's wait before it repeats.
 SILENCE_SECONDS_MAX = 3
@@ -130,7 +131,7 @@ def test_helm():
     kubectl("apply", "-f", os.path.abspath(OLD_MANIFEST))
     with tempfile.TemporaryDirectory() as old:
         netns.sh("git", "-C", ROOT, "archive", "--prefix=weft/", "-o", f"{old}/weft.tgz",
-                 f"{LAST_RELEASE}:{chart}")
+                 f"{OLD_COMMIT}:{chart}")
         helm(3, "install", "weft", f"{old}/weft.tgz", "--take-ownership", tag_option(OLD_MANIFEST))
     rolled_out()
     for command in (("upgrade", "weft", f"{ROOT}/{chart}", "--reset-then-reuse-values",
