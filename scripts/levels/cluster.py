@@ -43,8 +43,9 @@ def job(numbers: Sequence[int], families: str, profile: str) -> Job:
 def _run(config: str, name: str, arguments: list[str]) -> Outcome:
     start = time.monotonic()
     # The tests would use, and take apart, a cluster that is up under the default names.
+    prefix = os.environ.get("WEFT_LAB_PREFIX", "wf-") + "ka"
     env = {"WEFT_KUBERNETES": KUBERNETES, **os.environ,
-           "WEFT_CLUSTER_DIR": "/tmp/weft-cluster-all", "WEFT_CLUSTER_PREFIX": "wf-ka"}
+           "WEFT_CLUSTER_DIR": f"/tmp/weft-cluster-{prefix}", "WEFT_CLUSTER_PREFIX": prefix}
     if UPGRADE in arguments and "WEFT_OLD_IMAGE" not in env and (
             old := history.last_release_image()):
         env |= {"WEFT_OLD_IMAGE": f"{old}/weave-kube.tar",
