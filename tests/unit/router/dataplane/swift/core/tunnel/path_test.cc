@@ -89,7 +89,9 @@ TEST_CASE("swift path: overload: behind a long queue, the last heartbeats have t
   ends.run_for(10s);
   const std::size_t asked = ends.dialler.asked_at.size();
   REQUIRE(ends.run_until([&] { return ends.dialler.asked_at.size() > asked; }, 2s));
-  const auto is_lost = [&] { return !ends.dialler.tunnel->up(); };
+  const auto is_lost = [&] {
+    return !ends.dialler.tunnel->up();
+  };
   ends.run_for(600ms);  // until that heartbeat is answered
   ends.faults.blocked_there = true;
   CHECK_FALSE(ends.run_until(is_lost, 2800ms));
