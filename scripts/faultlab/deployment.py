@@ -73,7 +73,7 @@ LAYOUT = {
 ADMIN = {
     "init": "h1 [password-file] [ipv6]",
     "join": "HOST HOST [token] [ephemeral]",
-    "visitor": "HOST [partitioned] [returns] [rmpeer] [reused]",
+    "visitor": "HOST [partitioned] [returns] [rmpeer] [reused] [cloned]",
     "cancel": "HOST",
     "replace": "HOST [revoked]",
     "tag": "HOST",
@@ -294,5 +294,5 @@ OPTIONS = frozenset({
     "second-hub", "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
     "route-back", "second-admin", "two-gateways", "nested", "token", "bound-name", "partitioned",
     "returns", "rmpeer", "keep-secret", "revoked", "saved", "forward", "policer", "ephemeral",
-    "reused",
+    "reused", "cloned",
 } - {"site", "software", "container", "wait", "join", "init", *NEVER_GENERATED})

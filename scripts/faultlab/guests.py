@@ -52,6 +52,8 @@ class Guests:
         self._mesh.network.filter(world)
         if "rmpeer" in one.words:
             self._remove_while_running(one, world)
+        if "cloned" in one.words:
+            self._clone(one, world)
 
     def join_from_outside(self, world: World) -> None:
         """Nobody can dial this host, as behind a NAT, and it has no stored addresses."""
@@ -82,6 +84,32 @@ class Guests:
             self._check_return(one, world, guest,
                                lambda: admin.run("weave", "rmpeer", guest.peer_name))
             guest.weave("reset")
+
+    def _clone(self, one: Line, world: World) -> None:
+        """The copy starts first, while nothing tells it from a host that has moved."""
+        admin = self._mesh.machines["h1"]
+        with (self._machine(world, NAMES[0]) as original,
+              self._machine(world, NAMES[1]) as clone):
+            original.must("weave", "join", "-", stdin=self._token(world, one.words[0]))
+            original.expose()
+            self._expect("a permanent guest takes a share", lambda: _is_owner(admin, original))
+            original.weave("stop")
+            netns.sh("cp", "-a", f"{original.disk}/.", clone.disk)
+            clone.weave("launch")
+            self._expect("its copy connects while it is down", lambda: bool(clone.connections()))
+            original.weave("launch")
+            self._expect("the copy yields to its original",
+                         lambda: "is a clone" in clone.problems(), RETURN_SECONDS)
+            self._expect("the original is connected again, and allocates", lambda: (
+                bool(original.connections()) and _allocates(original)), RETURN_SECONDS)
+            self._expect("no member reports the collision any more", lambda: not any(
+                "name-collision" in self._mesh.machines[name].condition_codes()
+                for name in world.members()), RETURN_SECONDS)
+            if _allows_all(world):
+                self._expect("it reaches h1", lambda: _pings(original.ns, admin.expose()))
+            if _allocates(clone) or clone.connections():
+                self._judge.violate("addresses", "a clone", "it allocates, or stays in the mesh")
+            original.weave("reset")
 
     def _check_return(self, one: Line, world: World, guest: Machine,
                       remove: Callable[[], object]) -> None:

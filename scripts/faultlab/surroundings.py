@@ -35,7 +35,8 @@ def add(lines: list[Line], seed: int, seconds: int, unwanted: Collection[str]) -
         if possible := [*_overloads(dice, lines)]:
             index, one = dice.choice(possible)
             lines[index:index] = [one, deployment.line("wait 18")]
-    for kind, flag, share in (("join", "ephemeral", 0.3), ("visitor", "reused", 0.7)):
+    for kind, flag, share in (("join", "ephemeral", 0.3), ("visitor", "reused", 0.7),
+                              ("visitor", "cloned", 0.5)):
         if flag not in unwanted:
             lines = _with_flag(random.Random(f"{flag} {seed}"), lines, kind, flag, share)
     return lines
