@@ -45,9 +45,9 @@ def stuck_with(cause, shown_by=NAMES):
         failing = ({pod["metadata"]["name"] for pod in api().pods(SYSTEM, f"name={name}")}
                    - set(weave_pods(name).values()))
         if len(failing) != 1:
-            return False
-        if name in shown_by and cause not in system("describe", "pod", *failing):
-            return False
+            raise netns.LabError(system("get", "pods", "-o", "wide"))
+        if name in shown_by and cause not in (description := system("describe", "pod", *failing)):
+            raise netns.LabError(description)
     return True
 
 
