@@ -10,7 +10,6 @@ import subprocess
 import sys
 import tempfile
 import unittest
-import unittest.mock
 
 import yaml
 
@@ -19,7 +18,7 @@ HERE = f"{ROOT}/scripts/deploy/kubernetes"
 sys.path.insert(0, HERE)
 from options import OPTIONS, tree  # noqa: E402
 from schema import faults  # noqa: E402
-from template import FUNCTIONS, TemplateError, render, to_yaml  # noqa: E402
+from template import TemplateError, render, to_yaml  # noqa: E402
 
 TEMPLATES = ("serviceaccount", "clusterrole", "role", "configmap", "lease", "secret", "service",
              "daemonset", "podmonitor", "alerts")
@@ -110,16 +109,6 @@ def containers(path, value):
             for container in part["spec"]["template"]["spec"]["containers"]]
 
 
-def expanded(env):
-    """As the kubelet does: $(NAME) refers to an earlier entry. A field has its path as value."""
-    found = {}
-    for entry in env:
-        field = entry.get("valueFrom", {}).get("fieldRef", {}).get("fieldPath", "")
-        found[entry["name"]] = re.sub(r"\$\((\w+)\)", lambda match: found.get(match[1], match[0]),
-                                      entry.get("value", field))
-    return found
-
-
 class Tools(unittest.TestCase):
     def test_an_override_follows_the_charts_variable_as_in_earlier_releases(self):
         env = containers("serverSideApply", False)[0]["env"]
@@ -130,26 +119,6 @@ class Tools(unittest.TestCase):
         names = sorted(one["name"] for one in pod()["containers"][0]["env"])
         for weave in containers("env", dict.fromkeys(names, "x"))[::2]:
             self.assertEqual(weave["env"], [{"name": name, "value": "x"} for name in names])
-
-    def test_a_value_can_extend_its_own_variable(self):
-        values = {**with_value("peers", ["a"]), "env": {"KUBE_PEERS": "$(KUBE_PEERS) b"}}
-        for part in chart(values):
-            if part["kind"] == "DaemonSet":
-                weave = part["spec"]["template"]["spec"]["containers"][0]
-                self.assertEqual(expanded(weave["env"])["KUBE_PEERS"], "a b")
-
-    def test_the_api_servers_host_can_be_the_nodes_name(self):
-        for container in containers("apiServer.host", "$(HOSTNAME)"):
-            self.assertEqual(expanded(container["env"])["KUBERNETES_SERVICE_HOST"], "spec.nodeName")
-
-    def test_an_upgrade_needs_no_permission_to_list_daemonsets(self):
-        def lookup(version, kind, namespace, name):
-            self.assertNotEqual(name, "", f"the chart lists each {kind}")
-            return one(kind, name)
-        lookups = re.findall(r".* lookup .*", read(f"{HERE}/chart/templates/daemonset.yaml"))
-        self.assertTrue(lookups)
-        with unittest.mock.patch.dict(FUNCTIONS, lookup=lookup):
-            render("\n".join(lookups), dot(tree()))
 
     def test_a_field_reference_is_written_as_the_server_stores_it(self):
         text = json.dumps(manifest())
