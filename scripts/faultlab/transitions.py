@@ -423,8 +423,8 @@ def _fault(world: World, one: Line) -> None:
         _need(one.kind not in group or not any(world.has(host, *group) for host in one.hosts),
               "the host has such a fault already")
     # Two hosts that both have a new address cannot find each other.
-    for group in (OTHER_ADDRESS, ("partition",)):
-        _need(one.kind not in group or not any(fault.kind in group for fault in world.faults),
+    for kinds in (OTHER_ADDRESS, ("partition",)):
+        _need(one.kind not in kinds or not any(fault.kind in kinds for fault in world.faults),
               "there is one already")
     if one.kind in NO_PRIVATE:
         _need(all(world.hosts[name].is_on_private_network for name in one.hosts),
