@@ -4,7 +4,6 @@
 more rights than they say."""
 import json
 import os
-import re
 import shutil
 import subprocess
 import sys
