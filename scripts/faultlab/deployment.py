@@ -277,7 +277,7 @@ def options_of(one: Line) -> set[str]:
         **{flag: flag in one.words for flag in (
             "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
             "partitioned", "returns", "rmpeer", "keep-secret", "revoked", "saved", "forward",
-            "reused")},
+            "reused", "cloned")},
         "policer": bool(one.value("policer")),
         "route-back": bool(one.value("via")),
         "second-admin": bool(one.value("by")),
