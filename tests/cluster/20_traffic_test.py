@@ -2,7 +2,6 @@
 """Pods of all nodes reach each other by address, ClusterIP and NodePort; the wire sees cipher."""
 import os
 import tempfile
-import time
 
 from harness import (SPACE, WEB_PORT, all_web_pods, capture, check, cluster, ensure_installed,
                      fetch, kubectl, main, service, start_web, until)
@@ -45,16 +44,17 @@ def test_cluster_ip():
 
 
 def check_spread(statement, ns, address, port, pods, good_source):
-    """Asks until every pod has answered. kube-proxy picks one of them at random each time, and
-    can take seconds to add a new pod."""
+    """Asks until every pod has answered. kube-proxy picks one of them at random each time; with
+    three, 40 times without one of them happens once in ten million."""
     left = {pod.name for pod in pods.values()}
     wrong = []
-    end = time.monotonic() + 10
-    while left and time.monotonic() < end:
+    for _ in range(40):
         seen, name, _ = fetch(ns, address, port).split()
         left.discard(name)
         if not good_source(seen, name):
             wrong.append(f"{name} saw {seen}")
+        if not left:
+            break
     check(statement, not left and not wrong, "; ".join(wrong) or
           (f"no answer of {left}" if left else ""))
 
