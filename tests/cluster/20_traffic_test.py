@@ -4,7 +4,7 @@ import os
 import tempfile
 
 from harness import (SPACE, WEB_PORT, all_web_pods, capture, check, cluster, ensure_installed,
-                     fetch, kubectl, main, service, start_web, until)
+                     fetch, kubectl, main, service, start_web, until, wait_for)
 
 CANARY = "weft-canary-in-the-coal-mine"
 
@@ -33,6 +33,7 @@ def test_from_nodes():
 def test_cluster_ip():
     pods = all_web_pods()
     address = service("web")["clusterIP"]
+    wait_for_kube_proxy("web", pods)
     for source in pods.values():
         check_spread(f"a pod on {source.node} reaches pods of all nodes by ClusterIP",
                      source.netns(), address, 80, pods,
@@ -41,6 +42,17 @@ def test_cluster_ip():
     for node in cluster().nodes():
         check_spread(f"{node.name} itself reaches pods of all nodes by ClusterIP", node.ns, address,
                      80, pods, lambda seen, asked: True)
+
+
+def wait_for_kube_proxy(name, pods):
+    """A pod is ready some time before each node's kube-proxy sends requests to it."""
+    def has_all_pods(node):
+        rules = node.sh("iptables-save") + node.nft("list", "ruleset")
+        return all(f"{SPACE}/{name} -> {pod.address}:" in rules or  # iptables mode
+                   f"{SPACE}/{name}/tcp/__{pod.address}/" in rules  # nftables mode
+                   for pod in pods.values())
+    wait_for(f"kube-proxy on every node has all pods of the Service {name}", 30,
+             lambda: all(map(has_all_pods, cluster().nodes())))
 
 
 def check_spread(statement, ns, address, port, pods, good_source):
@@ -75,6 +87,7 @@ def test_hairpin():
 def test_node_port():
     pods = all_web_pods()
     port = service("web-node")["ports"][0]["nodePort"]
+    wait_for_kube_proxy("web-node", pods)
     outside = cluster().control_plane()
     for node in cluster().nodes():
         check_spread(f"from outside, pods of all nodes answer on {node.name}'s NodePort",
