@@ -78,4 +78,7 @@ def neighbor(mesh: Mesh, host: int) -> Iterator[tuple[str, str]]:
     finally:
         if lab.state and name in lab.state["pods"]:
             lab.del_pod(name)
+        elif not lab.state:
+            # The kernel removes a deleted namespace's devices later, and this name is used again.
+            netns.sh("ip", "-n", mesh.ns(f"h{host}"), "link", "del", f"v{name}", check=False)
         netns.delete(ns)
