@@ -147,7 +147,10 @@ class Node(machine.Machine):
     def make_cgroups(self):
         for controller in ("cpu", "cpuacct", "cpuset", "memory", "pids", "systemd"):
             os.makedirs(f"/sys/fs/cgroup/{controller}/{self.cgroup()}", exist_ok=True)
-        # A new cpuset has no CPU and no memory node until it is given some.
+        self._share_cpuset()
+
+    def _share_cpuset(self):
+        """A new cpuset has no CPU and no memory node until it is given some."""
         root = "/sys/fs/cgroup/cpuset"
         for setting in ("cpuset.cpus", "cpuset.mems"):
             with open(f"{root}/{setting}") as source:
