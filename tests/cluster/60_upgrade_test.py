@@ -28,6 +28,14 @@ def replaced(before):
     return all_ready() and not set(before.values()) & set(weave_pods().values())
 
 
+def rolled_back():
+    """Follows upgrading.md: the minReadySeconds of a released standby can pause its rollout."""
+    kubectl("-n", SYSTEM, "rollout", "status", "ds/weave-net", "--timeout=300s")
+    kubectl("-n", SYSTEM, "annotate", "--overwrite", "ds/weave-net-standby",
+            f"resume={time.time()}")
+    rolled_out()
+
+
 def pod_template():
     return api().call(
         "GET", f"/apis/apps/v1/namespaces/{SYSTEM}/daemonsets/weave-net")["spec"]["template"]
@@ -95,13 +103,13 @@ def test_manifest():
 
 
 def test_rollback_and_upgrade():
-    for what, manifest in (("rollback", os.path.abspath(OLD_MANIFEST)),
-                           ("upgrade in one step", weft.manifest(cluster()))):
+    for what, manifest, wait in (("rollback", os.path.abspath(OLD_MANIFEST), rolled_back),
+                                 ("upgrade in one step", weft.manifest(cluster()), rolled_out)):
         rolled_out()
         with Flows(list(all_web_pods().values())) as flows:
             before = weave_pods()
             kubectl("apply", "-f", manifest)
-            rolled_out()
+            wait()
             check(f"{what}: all pods of weave-net are replaced", replaced(before))
             flows.check(what, SILENCE_SECONDS_MAX)
         new_pod_works(what)
@@ -133,13 +141,14 @@ def test_helm():
         netns.sh("git", "-C", ROOT, "archive", "--prefix=weft/", "-o", f"{old}/weft.tgz",
                  f"{OLD_COMMIT}:{chart}")
         helm(3, "install", "weft", f"{old}/weft.tgz", "--take-ownership", tag_option(OLD_MANIFEST))
-    rolled_out()
+    rolled_back()
     for command in (("upgrade", "weft", f"{ROOT}/{chart}", "--reset-then-reuse-values",
                      tag_option(weft.manifest(cluster()))), ("rollback", "weft")):
         before = weave_pods()
         with Datagrams(*list(all_web_pods().values())[:2]) as stream:
             helm(3, *command)
-            rolled_out()
+            wait = rolled_back if command[0] == "rollback" else rolled_out
+            wait()
         gap = stream.longest_gap()
         check(f"helm {command[0]} replaces all pods, with no gap over {SILENCE_SECONDS_MAX} s",
               replaced(before) and gap <= SILENCE_SECONDS_MAX, f"{gap:.1f} s")
