@@ -75,6 +75,7 @@ GuardRepair GuardDrift::look(const net::GuardEntryListing& table,
   Known known;
   GuardEntries is;
   GuardEntries desired;
+  GuardEntries settled;  // the part of `desired` that is older than the table's listing
   GuardEntries stale = table.entries;
   for (const net::Link& link : links) {
     for (const net::GuardEntry& entry : present[link.name])
@@ -93,15 +94,19 @@ GuardRepair GuardDrift::look(const net::GuardEntryListing& table,
     }
     is.insert(held.begin(), held.end());
     desired.insert(right.begin(), right.end());
+    if (!has_looked_ || seen != known_.end()) settled.insert(right.begin(), right.end());
   }
   known_ = std::move(known);
+  has_looked_ = true;
   const GuardEntries surplus = without(is, desired);
   const GuardEntries missing = without(desired, is);
-  const bool rules6 = !table.intact6 && net::needs_ipv6(desired);
-  GuardRepair out{.rules = (!table.intact && !desired.empty()) || rules6,
-                  .rules6 = rules6,
+  // The plugin makes the table for a host's first container, perhaps just after it was listed.
+  const bool is_broken =
+      (!table.intact && !settled.empty()) || (!table.intact6 && net::needs_ipv6(settled));
+  GuardRepair out{.rules = is_broken,
+                  .rules6 = is_broken && !table.intact6 && net::needs_ipv6(desired),
                   .remove = in_both(surplus, removable_),
-                  .add = table.intact && !rules6 ? in_both(missing, addable_) : missing,
+                  .add = is_broken ? missing : in_both(missing, addable_),
                   .stale = in_both(stale, stale_)};
   removable_ = without(surplus, out.remove);
   addable_ = without(missing, out.add);

@@ -30,7 +30,8 @@ struct GuardRepair {
 class GuardDrift {
  public:
   // The table must have been listed before `records` were read, and those before `links`.
-  // Differences count when two looks in a row have found them; a table that is not whole at once.
+  // Differences count when two looks in a row have found them. An incomplete table counts at once,
+  // unless only containers that are new since the last look need it.
   GuardRepair look(const linux_net::GuardEntryListing& table,
                    const std::vector<attachments::GuardRecord>& records,
                    const std::vector<linux_net::Link>& links);
@@ -41,6 +42,7 @@ class GuardDrift {
   // What containers' interfaces may do, as last seen: for those that have no record, since a disk
   // was full.
   Known known_;
+  bool has_looked_ = false;
   linux_net::GuardEntries removable_, addable_, stale_;  // found by the last look
 };
 

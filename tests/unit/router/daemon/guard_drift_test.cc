@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/edges/guard_drift.h"
 
+#include <utility>
+
 #include <doctest/doctest.h>
 
 namespace guard_drift_test {
@@ -86,6 +88,25 @@ TEST_CASE("guard drift: a host without containers needs no table") {
   host.table = {};
   host.links.clear();
   CHECK_FALSE(host.look().any());
+}
+
+TEST_CASE("guard drift: a first container that arrives during a check causes no repair") {
+  Guarded host;
+  const auto links = std::exchange(host.links, {});
+  const auto table = std::exchange(host.table, {});
+  CHECK_FALSE(host.look().any());
+  host.links = links;
+  const GuardRepair racing = host.look();
+  CHECK_FALSE(racing.any());
+  CHECK(racing.unsure);
+  SUBCASE("The next check finds the plugin's table.") {
+    host.table = table;
+    CHECK_FALSE(host.look().any());
+  }
+  SUBCASE("The next check restores a table that is really missing.") {
+    CHECK(host.look().rules);
+  }
+  CHECK(host.right());
 }
 
 TEST_CASE("guard drift: what the plugin changes between two looks is the plugin's") {
