@@ -2,6 +2,7 @@
 #include "router/peer/pod_news.h"
 
 #include <algorithm>
+#include <set>
 #include <string_view>
 
 namespace weft::peer {
@@ -111,6 +112,11 @@ bool PodNews::confirm(TimePoint now, const RangeOwner& owner) {
 PodNews::News PodNews::news(TimePoint now, std::uint64_t since, const RangeOwner& owner) const {
   // The number may be that of an earlier run, whose news is not ours.
   if (since < first_number_ || since > last_number_) since = 0;
+  if (since == last_number_) return {.next = last_number_, .pods = {}};
+  // Only these origins have news, and a pod's addresses all have the same origin.
+  std::set<PeerName> origins;
+  for (const auto& [key, entry] : entries_)
+    if (entry.confirmed > since) origins.insert(key.first);
   // A pod may have been restarted, with another address: only the last announcement counts.
   struct Latest {
     std::uint64_t version = 0, confirmed = 0;
@@ -118,6 +124,7 @@ PodNews::News PodNews::news(TimePoint now, std::uint64_t since, const RangeOwner
   };
   std::map<std::pair<PeerName, std::string_view>, Latest> pods;
   for (const auto& [key, entry] : entries_) {
+    if (!origins.contains(key.first)) continue;
     const PodAddress& said = entry.said;
     const bool believed = entry.confirmed != 0 && owner(said.address) == said.origin;
     if (!believed || is_old(now, entry.at)) continue;

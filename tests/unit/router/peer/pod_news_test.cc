@@ -90,6 +90,28 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("pod news: the work for a new pod does not grow with the pods of other hosts") {
+  PodNews listener = news_of(kA);
+  const auto start_pod = [&](std::uint32_t host) {
+    PodNews origin = news_of(PeerName::from_u48(host + 1));
+    const auto message = origin.announce(kStart, pod("web", host << 8U));
+    REQUIRE(message.has_value());
+    listener.on_broadcast(kStart, *message);
+    listener.confirm(kStart, owner);
+  };
+  for (std::uint32_t host = 1; host < 200; ++host)
+    start_pod(host);
+  const std::uint64_t since = listener.news(kStart, 0, owner).next;
+  start_pod(200);
+  int lookups = 0;
+  const auto news = listener.news(kStart, since, [&](Ipv4Addr at) {
+    ++lookups;
+    return owner(at);
+  });
+  CHECK(news.pods == std::vector{pod("web", 200U << 8U)});
+  CHECK(lookups == 1);
+}
+
 TEST_CASE("pod news: several addresses: they are told together") {
   PodNews a = news_of(kA), b = news_of(kB);
   AnnouncedPod both = pod("web", 5);
