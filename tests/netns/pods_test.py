@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Three hosts, a pod on each: everybody reaches everybody, bytes arrive unharmed also on a lossy
 underlay, and with a password the underlay never shows them."""
+import contextlib
 import os
 import re
 import tempfile
@@ -11,6 +12,9 @@ from harness import (PREFIX, Transfer, alone, capture, check, lab, main, netns, 
                      pods_talk, resident_mb, running, send_datagrams, state, status, wait_for,
                      wakeups_per_thread)
 
+from benchmark.scale.probes import packet_socket
+
+ALL_ETHERTYPES = 3
 CANARY = b"weft-canary-5f2c17e09ab4-the-wire-must-not-show-this"
 MB = 1_000_000
 IDLE_SECONDS = 10
@@ -107,4 +111,23 @@ def plain():
         check("status: says that encryption is disabled", good)
 
 
-main(idle, encrypted, encrypted_by_sleeve, plain)
+def start_floods():
+    with running("--hosts", "2", "--password", "x"):
+        wait_for("p1 reaches p2", 15, lambda: pods_talk("p1", "p2"))
+        with packet_socket(PREFIX + "p2", ALL_ETHERTYPES) as listener:
+            lab("pod", "add", "new", "h1")
+            time.sleep(5)
+            listener.setblocking(False)
+            frames = []
+            with contextlib.suppress(BlockingIOError):
+                while True:
+                    frames.append(listener.recv(2000))
+        shown = netns.sh(*netns.command(PREFIX + "new", "ip", "addr", "show", "eth0"))
+        mac = bytes.fromhex(re.search(r"link/ether (\S+)", shown)[1].replace(":", ""))
+        kinds = [frame[12:14].hex() for frame in frames if frame[6:12] == mac]
+        check("A new container announces its address to other hosts.", "0806" in kinds)
+        check("It floods at most five frames.", len(kinds) <= 5, " ".join(kinds))
+        check("It keeps its link-local IPv6 address.", "inet6 fe80::" in shown)
+
+
+main(idle, encrypted, encrypted_by_sleeve, plain, start_floods)

@@ -119,9 +119,11 @@ Result<void> ContainerMacs::read_ports() {
   unannounced_.merge(std::exchange(nested_unannounced_, {}));
   announce(*nl, *bridge, *ports);
   nested_ = nested_macs(*nl, *ports, suspected_);
-  for (const auto& [port, mac] : *macs) {
+  for (const net::Link& port : *ports) {
     // A restart of weaver moves no container.
-    if (known_ && !known_->contains(port)) unannounced_.insert(mac);
+    if (!known_ || known_->contains(port.index) || !macs->contains(port.index)) continue;
+    // attach_pod() has announced it. If that frame met another host's entry, claim() repeats it.
+    if (!net::is_pod_end(port)) unannounced_.insert(macs->at(port.index));
   }
   known_ = std::move(*macs);
   return {};

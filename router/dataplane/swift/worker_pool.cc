@@ -69,9 +69,13 @@ void WorkerPool::apply(const std::shared_ptr<const Spec>& spec) {
   }
 }
 
+// A worker takes its orders before any packet, so it need not wake up for each address.
 void WorkerPool::learn(const Learnt& learnt) {
-  for (Member& member : members_)
-    note(member, member.link->learn(learnt));
+  constexpr unsigned kQuietOrdersMax = 64;
+  for (Member& member : members_) {
+    const bool queued = member.link->learn(learnt);
+    if (!queued || ++member.quiet_orders >= kQuietOrdersMax) note(member, queued);
+  }
 }
 
 void WorkerPool::forget(PeerName peer) {
@@ -105,6 +109,7 @@ void WorkerPool::name(std::uint32_t tunnel, const Candidates& candidates) {
 void WorkerPool::wake() {
   for (Member& member : members_) {
     if (std::exchange(member.woken, true)) continue;
+    member.quiet_orders = 0;
     member.link->ring();
   }
 }

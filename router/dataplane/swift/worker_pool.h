@@ -66,6 +66,7 @@ class WorkerPool {
     std::unique_ptr<WorkerLink> link;
     std::unique_ptr<Worker> worker;  // after its link: destroyed first
     bool woken = true;
+    unsigned quiet_orders = 0;  // queued since it was last woken
   };
   void note(Member& member, bool queued);
 

@@ -201,6 +201,7 @@ Result<> Attachment::plug_in() {
 Result<> Attachment::configure_inside() {
   return run_in(ns_, [&]() -> Result<> {
     if (auto done = refuse_router_advertisements(spec_->ifname); !done) return done;
+    if (auto done = skip_duplicate_detection(spec_->ifname); !done) return done;
     if (auto done = quicken_arp(spec_->ifname); !done) return done;
     if (auto done = keep_other_addresses(spec_->ifname); !done) return done;
     if (std::ranges::count(spec_->addresses, Family::ipv6, &IpNet::family) != 0) {

@@ -37,6 +37,11 @@ Result<> quicken_arp(std::string_view link) {
   return write_all("net/ipv4/neigh/" + std::string(link) + "/", kQuickNeighbours);
 }
 
+Result<> skip_duplicate_detection(std::string_view link) {
+  constexpr std::array kSettings{Setting{"accept_dad", "0"}};
+  return write_all("net/ipv6/conf/" + std::string(link) + "/", kSettings);
+}
+
 Result<> enable_ipv6(std::string_view link) {
   // Switching it on makes the link-local address, so that comes last.
   constexpr std::array kSettings{Setting{"accept_dad", "0"}, Setting{"autoconf", "0"},
