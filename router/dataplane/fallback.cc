@@ -36,8 +36,9 @@ void Dataplane::run_check(TimePoint now, Link& link, Output& out) {
   };
   if (link.on_tcp() || link.silent_since) ping_tcp(link);
   if (!link.on_tcp()) {
-    with_sleeve(link, out, [now](auto& tunnel, auto& effects) {
-      tunnel.on_needed(now, effects);
+    with_sleeve(link, out, [&](auto& tunnel, auto& effects) {
+      // The fragmentation test has 60 kB, so it waits until there are frames to carry.
+      if (now < link.busy_until) tunnel.on_needed(now, effects);
       tunnel.probe(effects);
     });
   }

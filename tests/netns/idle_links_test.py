@@ -7,7 +7,7 @@ import signal
 import time
 
 from harness import (PREFIX, check, lab, main, netns, ping, pod_address, pods_talk, require,
-                     running, state, status, wait_for, weave)
+                     running, slow, state, status, wait_for, weave)
 from stream import Stream
 
 HOSTS = [f"h{n}" for n in range(1, 11)]
@@ -45,15 +45,21 @@ def outage(source, target, port):
         return min(at for at in stream.arrived.copy() if at > cut) - cut
 
 
-def datagrams_in_five_seconds(source, target):
+def count_packets(matches, meanwhile):
+    """How many packets cross the switch and fit one of the nftables matches."""
     nft = netns.command(f"{PREFIX}sw", "nft")
     netns.sh(*nft, "add table bridge count; "
              "add chain bridge count c { type filter hook forward priority 0; }; "
-             f"add rule bridge count c iifname {source} oifname {target} meta l4proto udp counter")
-    time.sleep(5)
+             + "; ".join(f"add rule bridge count c {match} counter" for match in matches))
+    meanwhile()
     listing = netns.sh(*nft, "list table bridge count")
     netns.sh(*nft, "delete table bridge count")
-    return int(re.search(r"packets (\d+)", listing)[1])
+    return sum(map(int, re.findall(r"packets (\d+)", listing)))
+
+
+def datagrams_in_five_seconds(source, target):
+    return count_packets([f"iifname {source} oifname {target} meta l4proto udp"],
+                         lambda: time.sleep(5))
 
 
 def traffic_wakes(source, target):
@@ -119,4 +125,23 @@ def pauses():
         check("no connection was closed", logged("connection closed") == closed)
 
 
-main(failures, pauses)
+@slow
+def stalled_host():
+    def packets(meanwhile):
+        return count_packets(["iifname h10", "oifname h10"], meanwhile)
+
+    def stall():
+        pause(["h10"], 4)
+        time.sleep(11)
+
+    with running(*MESH):
+        wait_for("the mesh is healthy", 30, healthy)
+        time.sleep(35)  # until no link counts as busy
+        usual = packets(lambda: time.sleep(15))
+        extra = (packets(stall) - usual) / (len(HOSTS) - 1)
+        check("A pause of 4 s causes at most 100 extra packets per idle link.", 0 < extra <= 100,
+              f"{extra:.0f}")
+        wait_for("the mesh is healthy again", 10, healthy)
+
+
+main(failures, pauses, stalled_host)

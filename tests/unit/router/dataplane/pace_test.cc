@@ -150,7 +150,7 @@ TEST_CASE("pace: overload: timeouts grow with the delay of timers, up to eightfo
   CHECK(health.stretch(now + 3500ms) == 1);
 }
 
-TEST_CASE("pace: sleeve: the 60 kB fragmentation test waits until swift fails") {
+TEST_CASE("pace: sleeve: the 60 kB fragmentation test waits until frames need sleeve") {
   Star star;
   const auto tests = [&] {
     return std::ranges::count_if(star.world.recorded,
@@ -160,6 +160,11 @@ TEST_CASE("pace: sleeve: the 60 kB fragmentation test waits until swift fails") 
   const auto before = tests();
   CHECK(before == 2 * kLeaves);
   star.cut(kWatched);
+  star.world.run_for(5s);
+  CHECK(tests() == before);
+  star.send();
+  star.world.run_for(1s);
+  star.cut(kResting);
   star.world.run_for(5s);
   CHECK(tests() == before + 4);  // that datagram again, and the test
 }

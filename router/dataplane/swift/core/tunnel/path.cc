@@ -69,8 +69,9 @@ std::optional<TimePoint> Path::next_urgent() const {
   const std::uint64_t ends =
       std::uint64_t{remote_.ip.last_32_bits().value} << 32U | config_.local.last_32_bits().value;
   const auto percent = static_cast<int>(50 + mix(mix(ends + remote_.port) ^ number_) % 100);
-  return std::max(silent_from_ + 2 * silence_max() / 3,
-                  heartbeat_sent_at_ + kHeartbeatUrgent * percent / 100);
+  const bool is_idle = pace_ != Pace::busy && quality_.clean();
+  const Duration mean = is_idle ? kHeartbeatUrgentIdle : kHeartbeatUrgent;
+  return std::max(silent_from_ + 2 * silence_max() / 3, heartbeat_sent_at_ + mean * percent / 100);
 }
 
 template <class Change>
@@ -353,8 +354,8 @@ void Path::on_good(TimePoint now, const Sent& sent, Endpoint seen) {
   // The MTU search starts once the path carries anything.
   if (state_ != State::probing || ++echoes_ != 1) return;
   read_route(now);
-  // Relays carry the frames until a direct path is up.
-  if (config_.direct) return mtu_.start_at_ceiling(now, now - sent.at);
+  // Relays carry the frames until a direct path is up, and a returning path has an MTU meanwhile.
+  if (config_.direct || was_up_) return mtu_.start_at_ceiling(now, now - sent.at);
   mtu_.start(now);
 }
 

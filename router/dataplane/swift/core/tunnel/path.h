@@ -76,6 +76,9 @@ class Path {
   // Mean interval in the last third of that silence. An overloaded queue drops most heartbeats, but
   // not sixty in a row.
   static constexpr std::chrono::microseconds kHeartbeatUrgent{15'000};
+  // The same on an idle path that has lost nothing lately. There, a stalled peer is more likely
+  // than heavy loss, and all its neighbors would add to its load at once.
+  static constexpr std::chrono::microseconds kHeartbeatUrgentIdle{40'000};
   // Of the MTU and the source ports, so that the status of an idle path stays true.
   static constexpr std::chrono::seconds kCheckWatched{40};
   static constexpr std::chrono::seconds kProbingMax{3};

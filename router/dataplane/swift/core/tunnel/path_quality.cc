@@ -79,6 +79,10 @@ bool PathQuality::congested() const {
   return lossy_ && (lost_of_last(kLatest) >= kLatest / 2 || lost_of_last(kLasting) >= kLasting / 2);
 }
 
+bool PathQuality::clean() const {
+  return lost_of_last(kLatest) == 0;
+}
+
 std::optional<unsigned> PathQuality::lost_percent() const {
   if (samples_.size() < kSamplesMin) return std::nullopt;
   return static_cast<unsigned>(100 * lost_of_last(kSamples) / samples_.size());

@@ -30,6 +30,8 @@ class PathQuality {
   bool lossy() const { return lossy_; }
   // At least half of them are, so that a few seconds of silence prove nothing.
   bool congested() const;
+  // None of them is.
+  bool clean() const;
   // About a fifth or more have been lost, for long enough to tell the operator.
   bool heavy_loss() const { return heavy_; }
   // About a twentieth or more have been lost. So few take minutes to tell from chance.
