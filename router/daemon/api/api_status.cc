@@ -2,6 +2,7 @@
 #include "router/daemon/api/api_status.h"
 
 #include <array>
+#include <functional>
 
 #include "base/json/json.h"
 #include "base/metrics_text.h"
@@ -23,53 +24,55 @@ using Json = nlohmann::ordered_json;
 // Answers with a part of the status: text for people, or JSON with ?format=json. The code is 503,
 // with the whole answer all the same, while the daemon is not ready.
 void reply_status(const ApiCall& call, std::string (*text)(const Snapshot&),
-                  Json (*json)(const Snapshot&), const std::string& variant = "") {
+                  const std::function<Json(const Snapshot&)>& json, gossip::Detail detail,
+                  const std::string& variant = "") {
   const std::string format = call.request().parameter("format").value_or("text");
   if (format != "text" && format != "json") {
     call.reply(error_reply(400, "error: format must be text or json"));
     return;
   }
-  call.render(format + variant, [format, text, json](const Snapshot& snapshot) {
+  const Render render = [format, text, json](const Snapshot& snapshot) {
     HttpResponse response = format == "json" ? json_reply(json_text(json(snapshot)) + "\n")
                                              : text_reply(200, text(snapshot));
     response.status = snapshot.ready ? 200 : 503;
     return response;
-  });
+  };
+  call.render(format + variant, render, detail);
 }
 
-Json report_part(const Snapshot& snapshot, const char* service, const char* list) {
-  const Json whole = report(snapshot);
-  const auto found = whole.find(service);
-  if (found == whole.end()) return nullptr;
-  return list == nullptr ? *found : found->value(list, Json());
+// The same, for a view whose JSON is the report's value at `pointer`.
+void reply_part(const ApiCall& call, std::string (*text)(const Snapshot&), const char* pointer,
+                const std::string& variant = "") {
+  const ReportParts parts{.pointers = {pointer}};
+  const auto json = [parts, at = Json::json_pointer(pointer)](const Snapshot& snapshot) {
+    Json whole = report(snapshot, parts);
+    return whole.contains(at) ? std::move(whole[at]) : Json();
+  };
+  reply_status(call, text, json, detail_for(parts), variant);
 }
 
 void serve_status(const ApiCall& call) {
-  reply_status(call, status_overview, overview);
+  reply_status(call, status_overview, overview, gossip::Detail::full);
 }
 
 void serve_connections(const ApiCall& call) {
-  reply_status(call, status_connections,
-               [](const Snapshot& s) { return report_part(s, "Router", "Connections"); });
+  reply_part(call, status_connections, "/Router/Connections");
 }
 
 void serve_peers(const ApiCall& call) {
-  reply_status(call, status_peers,
-               [](const Snapshot& s) { return report_part(s, "Router", "Peers"); });
+  reply_part(call, status_peers, "/Router/Peers");
 }
 
 void serve_targets(const ApiCall& call) {
-  reply_status(call, status_targets,
-               [](const Snapshot& s) { return report_part(s, "Router", "Targets"); });
+  reply_part(call, status_targets, "/Router/Targets");
 }
 
 void serve_ipam(const ApiCall& call) {
-  reply_status(call, status_ipam,
-               [](const Snapshot& s) { return report_part(s, "IPAM", nullptr); });
+  reply_part(call, status_ipam, "/IPAM");
 }
 
-Json report_for(const Snapshot& snapshot, bool without_names) {
-  Json whole = report(snapshot);
+Json report_for(const Snapshot& snapshot, const ReportParts& parts, bool without_names) {
+  Json whole = report(snapshot, parts);
   if (without_names && snapshot.dns) whole["DNS"]["Entries"] = nullptr;
   return whole;
 }
@@ -77,22 +80,21 @@ Json report_for(const Snapshot& snapshot, bool without_names) {
 void serve_dns(const ApiCall& call) {
   if (call.hides_names()) return call.reply(names_hidden_reply());
   const bool nicknames = call.request().parameter("names") == "true";
-  reply_status(
-      call, nicknames ? status_dns_with_nicknames : status_dns,
-      [](const Snapshot& s) { return report_part(s, "DNS", nullptr); }, nicknames ? "+names" : "");
+  reply_part(call, nicknames ? status_dns_with_nicknames : status_dns, "/DNS",
+             nicknames ? "+names" : "");
 }
 
 void serve_paths(const ApiCall& call) {
-  reply_status(call, status_paths, paths_report);
+  reply_status(call, status_paths, paths_report, gossip::Detail::brief);
 }
 
 void serve_subnet_routes(const ApiCall& call) {
-  reply_status(call, status_subnet_routes, subnet_routes_report);
+  reply_status(call, status_subnet_routes, subnet_routes_report, gossip::Detail::brief);
 }
 
 // The whole report has every connection of the mesh, which is too much for a check that polls.
 HttpResponse health_reply(const Snapshot& snapshot) {
-  const Json whole = report(snapshot);
+  const Json whole = report(snapshot, {.pointers = {}});
   Json out = Json::object();
   for (const char* key : {"Ready", "Degraded", "Conditions"})
     out[key] = whole.value(key, Json());
@@ -103,6 +105,11 @@ void serve_report(const ApiCall& call) {
   const HttpRequest& request = call.request();
   if (request.parameter("only") == "health") {
     return call.render("health", health_reply, gossip::Detail::brief);
+  }
+  if (request.parameter("only") == "mesh") {
+    return call.render("mesh", [](const Snapshot& snapshot) {
+      return json_reply(compact_json_text(mesh_report(snapshot)));
+    });
   }
   std::vector<std::string> formats;
   for (const auto& [name, value] : request.parameters) {
@@ -115,7 +122,7 @@ void serve_report(const ApiCall& call) {
   const std::string audience = hidden ? "remote " : "local ";
   if (wants_json || (formats.size() == 1 && formats[0] == "json")) {
     call.render(audience + "json", [hidden](const Snapshot& s) {
-      return json_reply(json_text(report_for(s, hidden)));
+      return json_reply(json_text(report_for(s, {}, hidden)));
     });
     return;
   }
@@ -123,12 +130,14 @@ void serve_report(const ApiCall& call) {
     call.reply(error_reply(400, "error: must supply one format parameter"));
     return;
   }
-  call.render(audience + formats[0], [query = formats[0], hidden](const Snapshot& snapshot) {
-    QueryAnswer answer = query_report(report_for(snapshot, hidden), query);
+  const ReportParts parts = queried_parts(formats[0]);
+  const Render render = [query = formats[0], parts, hidden](const Snapshot& snapshot) {
+    QueryAnswer answer = query_report(report_for(snapshot, parts, hidden), query);
     HttpResponse response = text_reply(answer.status, std::move(answer.body));
     if (answer.status != 200) response.headers.emplace("X-Content-Type-Options", "nosniff");
     return response;
-  });
+  };
+  call.render(audience + formats[0], render, detail_for(parts));
 }
 
 void serve_metrics(const ApiCall& call) {

@@ -13,6 +13,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 // Longer formats, more fields and larger answers than these are an attack rather than a query.
+// The last field may pass that size, because the whole report of a large mesh does.
 constexpr std::size_t kFormatMax = 4096;
 constexpr std::size_t kFieldsMax = 64;
 constexpr std::size_t kAnswerMax = std::size_t{64} << 20;
@@ -126,8 +127,8 @@ QueryAnswer fill_template(const Json& report, std::string_view format) {
     if (++fields > kFieldsMax) return unsupported("too many fields");
     const Json* value = find(report, *field);
     if (value == nullptr) return {.status = 500, .body = "error during template execution\n"};
-    answer.body += field->as_json ? compact_json_text(*value) : value_text(*value);
     if (answer.body.size() > kAnswerMax) return unsupported("the answer is too large");
+    answer.body += field->as_json ? compact_json_text(*value) : value_text(*value);
     format.remove_prefix(close + 2);
   }
   if (fields == 0) return unsupported("the format contains no field");
@@ -140,6 +141,23 @@ QueryAnswer query_report(const Json& report, std::string_view format) {
   if (format.size() > kFormatMax) return unsupported("the format is too long");
   if (format.starts_with("/")) return follow_pointer(report, format);
   return fill_template(report, format);
+}
+
+ReportParts queried_parts(std::string_view format) {
+  ReportParts parts{.pointers = {}};
+  if (format.size() > kFormatMax) return parts;
+  if (format.starts_with("/")) return {.pointers = {std::string(format)}};
+  for (auto open = format.find("{{"); open != std::string_view::npos; open = format.find("{{")) {
+    const std::size_t close = format.find("}}", open);
+    if (close == std::string_view::npos) break;
+    if (const auto field = parse_field(format.substr(open + 2, close - open - 2))) {
+      std::string& pointer = parts.pointers.emplace_back();
+      for (const std::string_view name : field->names)
+        pointer.append("/").append(name);
+    }
+    format.remove_prefix(close + 2);
+  }
+  return parts;
 }
 
 }  // namespace weft::daemon

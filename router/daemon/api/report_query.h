@@ -8,6 +8,8 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "router/daemon/status/report_parts.h"
+
 namespace weft::daemon {
 
 struct QueryAnswer {
@@ -17,5 +19,7 @@ struct QueryAnswer {
 
 // "/Router/Name", "{{.Router.Name}}", "{{json .Router}}", and text with several such fields.
 QueryAnswer query_report(const nlohmann::ordered_json& report, std::string_view format);
+// The parts of the report that query_report() reads for this format.
+ReportParts queried_parts(std::string_view format);
 
 }  // namespace weft::daemon

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/status/report_json.h"
 
+#include <array>
+#include <set>
+#include <utility>
+
 #include "base/json/conditions.h"
 #include "base/json/dump.h"
 #include "base/json/json.h"
@@ -18,8 +22,8 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 // Go prints a list that was never filled as null, and readers of Weave's report expect that.
-Json null_if_empty(const Json& list) {
-  return list.empty() ? Json() : list;
+Json null_if_empty(Json& list) {
+  return list.empty() ? Json() : std::move(list);
 }
 
 Json strings(const std::vector<std::string>& texts) {
@@ -29,6 +33,10 @@ Json strings(const std::vector<std::string>& texts) {
   return out;
 }
 
+Json strings_or_null(const std::vector<std::string>& texts) {
+  return texts.empty() ? Json() : strings(texts);
+}
+
 Json version_check() {
   return {{"Enabled", false},
           {"Success", false},
@@ -36,12 +44,14 @@ Json version_check() {
           {"NextCheckAt", "0001-01-01T00:00:00Z"}};
 }
 
-Json peers(const gossip::MeshStatus& mesh) {
+template <class Filter>
+Json peers_with(const gossip::MeshStatus& mesh, Filter lists_connection) {
   auto nicknames = nicknames_by_peer(mesh);
   Json out = Json::array();
   for (const gossip::PeerStatus& peer : mesh.peers) {
     Json connections = Json::array();
     for (const gossip::ConnectionRecord& c : peer.connections) {
+      if (!lists_connection(c)) continue;
       connections.push_back({{"Name", c.peer.text()},
                              {"NickName", nicknames[c.peer]},
                              {"Address", c.remote_address.text()},
@@ -56,6 +66,10 @@ Json peers(const gossip::MeshStatus& mesh) {
                    {"Connections", null_if_empty(connections)}});
   }
   return null_if_empty(out);
+}
+
+Json peers(const Snapshot& snapshot) {
+  return peers_with(snapshot.mesh, [](const gossip::ConnectionRecord&) { return true; });
 }
 
 Json unicast_routes(const Snapshot& snapshot) {
@@ -172,21 +186,21 @@ Json router(const Snapshot& snapshot) {
               {"Name", mesh.name.text()},
               {"NickName", mesh.nickname},
               {"Port", mesh.port},
-              {"Peers", peers(mesh)},
-              {"UnicastRoutes", unicast_routes(snapshot)},
-              {"BroadcastRoutes", broadcast_routes(snapshot)},
+              {"Peers", nullptr},
+              {"UnicastRoutes", nullptr},
+              {"BroadcastRoutes", nullptr},
               {"Connections", connections(snapshot)},
               {"TerminationCount", mesh.termination_count},
-              {"Targets", null_if_empty(strings(mesh.targets))},
+              {"Targets", strings_or_null(mesh.targets)},
               {"OverlayDiagnostics", overlay_diagnostics(snapshot)},
               {"TrustedSubnets", trusted_subnets(mesh)},
               {"Interface", snapshot.capture.interface},
               {"CaptureStats", capture_stats(snapshot.capture)},
               {"ForwardingAcceptedIn", strings(snapshot.forwarding_accepted_in)},
-              {"MACs", macs(snapshot)}};
+              {"MACs", nullptr}};
   if (!snapshot.capture.big_tcp.empty()) out["BigTCP"] = snapshot.capture.big_tcp;
-  if (mesh.encrypted && !snapshot.relayed.empty()) out["Relayed"] = relayed(snapshot);
-  if (!snapshot.relayed.empty()) out["Paths"] = paths_report(snapshot);
+  if (mesh.encrypted && !snapshot.relayed.empty()) out["Relayed"] = nullptr;
+  if (!snapshot.relayed.empty()) out["Paths"] = nullptr;
   return out;
 }
 
@@ -240,9 +254,10 @@ void add_to_ipam(const Snapshot& snapshot, Json& out) {
   out["IPAM"]["Families"] = snapshot.mapping.has(Family::ipv4) ? "both" : "ipv6";
 }
 
-Json dns(const DnsStatus& status) {
+Json dns_entries(const Snapshot& snapshot) {
+  if (!snapshot.dns) return nullptr;
   Json entries = Json::array();
-  for (const dns::Entry& e : status.entries) {
+  for (const dns::Entry& e : snapshot.dns->entries) {
     entries.push_back({{"Hostname", e.name},
                        {"Origin", e.origin.text()},
                        {"ContainerID", dns::without_marks(e.container)},
@@ -250,11 +265,15 @@ Json dns(const DnsStatus& status) {
                        {"Version", e.version},
                        {"Tombstone", e.tombstone}});
   }
+  return null_if_empty(entries);
+}
+
+Json dns(const DnsStatus& status) {
   return {{"Domain", status.domain},
-          {"Upstream", null_if_empty(strings(status.upstream))},
+          {"Upstream", strings_or_null(status.upstream)},
           {"Address", status.server},
           {"TTL", status.ttl},
-          {"Entries", null_if_empty(entries)}};
+          {"Entries", nullptr}};
 }
 
 Json connection_counts(const gossip::MeshStatus& mesh) {
@@ -266,9 +285,24 @@ Json connection_counts(const gossip::MeshStatus& mesh) {
   return out;
 }
 
+struct LargeList {
+  const char* pointer;
+  Json (*render)(const Snapshot&);
+  gossip::Detail detail = gossip::Detail::brief;
+};
+
+constexpr std::array kLargeLists{
+    LargeList{"/Router/Peers", peers, gossip::Detail::full},
+    LargeList{"/Router/UnicastRoutes", unicast_routes},
+    LargeList{"/Router/BroadcastRoutes", broadcast_routes, gossip::Detail::full},
+    LargeList{"/Router/MACs", macs},
+    LargeList{"/Router/Relayed", relayed},
+    LargeList{"/Router/Paths", paths_report},
+    LargeList{"/DNS/Entries", dns_entries, gossip::Detail::full}};
+
 }  // namespace
 
-Json report(const Snapshot& snapshot) {
+Json report(const Snapshot& snapshot, const ReportParts& parts) {
   Json out = {{"Ready", snapshot.ready},
               {"Version", snapshot.version},
               {"VersionCheck", version_check()},
@@ -285,6 +319,29 @@ Json report(const Snapshot& snapshot) {
   if (snapshot.access_rules.count) out["AccessRules"] = access_rules_report(snapshot.access_rules);
   out["Degraded"] = strings(texts_of(snapshot.conditions, Severity::problem));
   out["Conditions"] = conditions_json(snapshot.conditions);
+  // These come last, because an ordered_json object copies its values whenever it grows.
+  for (const LargeList& list : kLargeLists) {
+    const Json::json_pointer at(list.pointer);
+    if (parts.touch(list.pointer) && out.contains(at)) out[at] = list.render(snapshot);
+  }
+  return out;
+}
+
+gossip::Detail detail_for(const ReportParts& parts) {
+  if (parts.touch("/AccessRules")) return gossip::Detail::full;  // for the unmatched names
+  gossip::Detail detail = gossip::Detail::brief;
+  for (const LargeList& list : kLargeLists)
+    if (parts.touch(list.pointer)) detail = std::max(detail, list.detail);
+  return detail;
+}
+
+Json mesh_report(const Snapshot& snapshot) {
+  Json out = report(snapshot, {.pointers = {}});
+  std::set<std::pair<PeerName, IpAddr>> seen;
+  out["Router"]["Peers"] = peers_with(snapshot.mesh, [&](const gossip::ConnectionRecord& c) {
+    const auto at = c.remote_address.endpoint();
+    return at && seen.insert({c.peer, at->ip}).second;
+  });
   return out;
 }
 

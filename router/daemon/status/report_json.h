@@ -7,11 +7,18 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "router/daemon/status/report_parts.h"
 #include "router/daemon/status/snapshot.h"
 
 namespace weft::daemon {
 
-nlohmann::ordered_json report(const Snapshot& snapshot);
+// The lists that grow with the whole mesh are null, unless `parts` touch them.
+nlohmann::ordered_json report(const Snapshot& snapshot, const ReportParts& parts = {});
+// What report() needs in its snapshot for these parts.
+gossip::Detail detail_for(const ReportParts& parts);
+// The report with the hosts and the address ring, but without names, MAC addresses and routes. Of
+// the hosts' connections, it has one for each address at which a host is seen.
+nlohmann::ordered_json mesh_report(const Snapshot& snapshot);
 // The overview of `weave status` for programs: counts instead of lists.
 nlohmann::ordered_json overview(const Snapshot& snapshot);
 // As Weave prints it: four blanks, no newline at the end. Bytes that are not UTF-8 are replaced.

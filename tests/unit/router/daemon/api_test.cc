@@ -115,6 +115,48 @@ TEST_CASE("api: report: Accept, format=json or one query are needed") {
   CHECK(w.status("GET", "/report?format=/Nope") == 500);
 }
 
+TEST_CASE("api: report: a small question does not collect the lists of the whole mesh") {
+  World w;
+  for (const char* url :
+       {"/status/connections?format=json", "/status/targets", "/status/ipam", "/status/paths",
+        "/report?format=/Router/Name", "/report?format={{.Version}}{{json .IPAM}}"}) {
+    CAPTURE(url);
+    w.control.last_detail = gossip::Detail::full;
+    w.ask("GET", url);
+    CHECK(w.control.last_detail == gossip::Detail::brief);
+  }
+  for (const char* url :
+       {"/status/peers", "/status/dns", "/report?format=json", "/report?format=/Router",
+        "/report?format=/DNS/Entries/0", "/report?format={{.Version}}{{json .}}",
+        "/report?format=/AccessRules/UnmatchedNames", "/report?only=mesh"}) {
+    CAPTURE(url);
+    w.control.last_detail = gossip::Detail::brief;
+    w.ask("GET", url);
+    CHECK(w.control.last_detail == gossip::Detail::full);
+  }
+}
+
+TEST_CASE("api: report: the mesh part has every host's addresses once, and no MAC addresses") {
+  World w;
+  Snapshot& seen = w.control.seen;
+  const auto name = PeerName::from_u48;
+  const auto to_hub = [&](const char* address) {
+    return gossip::ConnectionRecord{name(1), *Endpoint::parse(address), true, true};
+  };
+  seen.mesh.peers = {{.name = name(1), .nickname = "hub"},
+                     {.name = name(2), .connections = {to_hub("192.0.2.1:6783")}},
+                     {.name = name(3), .connections = {to_hub("192.0.2.1:40000")}},
+                     {.name = name(4), .connections = {to_hub("198.51.100.1:6783")}}};
+  seen.macs = {{.mac = {5}, .peer = name(2)}};
+  const auto router = nlohmann::json::parse(w.ask("GET", "/report?only=mesh").body).at("Router");
+  std::vector<std::size_t> connections;
+  for (const auto& peer : router.at("Peers"))
+    connections.push_back(peer.at("Connections").size());
+  CHECK(connections == std::vector<std::size_t>{0, 1, 0, 1});
+  CHECK(router.at("MACs").is_null());
+  CHECK(w.ask("GET", "/report?format=/Router/MACs/0/Name").body == name(2).text());
+}
+
 TEST_CASE("api: metrics: are in Prometheus' type and read the process anew") {
   World w;
   const auto got = w.ask("GET", "/metrics");

@@ -24,7 +24,11 @@ class FakeControl final : public Control {
  public:
   FakeControl();
 
-  Snapshot snapshot(gossip::Detail) override { return seen; }
+  Snapshot snapshot(gossip::Detail detail) override {
+    last_detail = detail;
+    return seen;
+  }
+  gossip::Detail last_detail = gossip::Detail::full;
   bool ready() const override { return seen.ready; }
   Result<void, Failure> connect(const std::vector<std::string>& wanted, bool replace) override;
   void forget(const std::vector<std::string>& unwanted) override;
