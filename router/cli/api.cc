@@ -26,6 +26,8 @@ constexpr Duration kAllocationTimeout = std::chrono::minutes(5);
 // After which somebody who sees nothing happen is told what is awaited.
 constexpr Duration kPatience = std::chrono::seconds(2);
 constexpr Duration kReportTimeout = std::chrono::seconds(5);
+// The whole report is the largest answer. With every table full, it has about 300 MB.
+constexpr std::uint64_t kAnswerBytesMax = std::uint64_t{1} << 30U;
 
 // The kernel then drops new connections, even over loopback, so the daemon cannot say it.
 bool is_conntrack_full() {
@@ -41,6 +43,7 @@ std::string unreachable(const std::string& where, const Error& error) {
   if (error.sys_errno == EACCES) {
     return "cannot connect to the daemon at " + where + ": permission denied. Try as root.";
   }
+  if (error.code == Errc::too_large) return "the answer of the daemon at " + where + " is too large";
   if (error.sys_errno == ETIMEDOUT && is_conntrack_full()) {
     return "the daemon at " + where +
            " did not answer in time, probably because the kernel's connection tracking table is "
@@ -67,6 +70,7 @@ Result<HttpResponse, Failure> fetch(const std::string& where, const Api::Request
                 .form = request.form,
                 .body = {},
                 .timeout = request.timeout};
+  call.body_max = kAnswerBytesMax;
   if (request.wants_json) call.headers["Accept"] = "application/json";
   if (!request.token.empty()) call.headers["Authorization"] = "Bearer " + request.token;
   auto reply = io::fetch(*address, call);
@@ -131,6 +135,11 @@ Result<std::string, Failure> Api::read(const Request& request, bool* ready) cons
   return body_of(std::move(answer), request);
 }
 
+Result<std::string, Failure> Api::mesh_report() const {
+  // An older weaver ignores the parameter, and sends the whole report.
+  return read({.target = "/report?only=mesh", .wants_json = true});
+}
+
 Result<std::string, Failure> Api::send(const HttpCall& call) const {
   return ask(
       {.method = call.method, .target = call.target, .form = call.form, .timeout = call.timeout});
@@ -138,7 +147,7 @@ Result<std::string, Failure> Api::send(const HttpCall& call) const {
 
 std::string Api::what_is_awaited() const {
   auto report = ask({.method = "GET",
-                     .target = "/report",
+                     .target = "/report?only=health",
                      .form = {},
                      .wants_json = true,
                      .timeout = kReportTimeout});

@@ -56,6 +56,8 @@ class Api {
   // For reading: tries the status address if nobody answers at the other. `ready` becomes false
   // when the daemon says that it is not ready yet; the body is complete all the same.
   Result<std::string, Failure> read(const Request& request, bool* ready = nullptr) const;
+  // The report's JSON with the hosts, the address ring and the conditions.
+  Result<std::string, Failure> mesh_report() const;
 
   // If address allocation is off, no address is held, and fixed ones need no claim; only allocate()
   // is a Failure then.

@@ -38,7 +38,7 @@ std::set<std::string> reported_values(const nlohmann::json& report, const char* 
 
 Result<void, Failure> check_departure(const Context& context, const Departure& host) {
   if (host.copy || host.force) return {};
-  const auto answer = Api(context).read({.target = "/report", .wants_json = true});
+  const auto answer = Api(context).mesh_report();
   if (!answer) return not_handed_over(answer.error().text, host);
   const auto report = parse_json(*answer);
   if (reported_values(report, "/Conditions", "Code").contains("name-collision"))

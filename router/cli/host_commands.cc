@@ -242,7 +242,7 @@ Action declare_reset(CLI::App& app) {
 // The running daemon's version, else that of the program we would launch.
 std::string daemon_version(const Context& context) {
   auto answer = Api(context).read(
-      {.target = "/report", .wants_json = true, .timeout = std::chrono::seconds(5)});
+      {.target = "/report?only=mesh", .wants_json = true, .timeout = std::chrono::seconds(5)});
   if (answer) {
     const auto report = parse_json(*answer);
     if (report.is_object() && report.contains("Version") && report["Version"].is_string()) {
@@ -288,7 +288,7 @@ Action declare_completion(CLI::App& app) {
       ->excludes(which);
   return [shell, hosts, &app](const Context& context) {
     if (*hosts) {
-      const auto report = Api(context).read({.target = "/report", .wants_json = true});
+      const auto report = Api(context).mesh_report();
       if (!report) return context.fail(report.error());
       context.out << completion_hosts(*report);
       return ExitCode::done;

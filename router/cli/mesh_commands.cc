@@ -135,7 +135,7 @@ Action declare_forget(CLI::App& app) {
 }
 
 Result<nlohmann::json, Failure> read_report(const Api& api) {
-  auto answer = api.read({.target = "/report", .wants_json = true});
+  auto answer = api.mesh_report();
   if (!answer) return answer.error();
   return parse_json(*answer);
 }

@@ -167,7 +167,7 @@ void DaemonApi::overview(std::function<void(const Overview&)> done) {
 
 void DaemonApi::report(std::function<void(std::optional<std::string>)> done) {
   HttpCall call;
-  call.target = "/report?format=json";
+  call.target = "/report?format=json&only=mesh";  // An older weaver sends the whole report.
   call.timeout = kCallTimeout;
   call.body_max = kReportTextMax;
   ask(std::move(call), [done = std::move(done)](const Result<HttpResponse>& answer) {
