@@ -81,6 +81,8 @@ Snapshot Daemon::observed(gossip::Detail detail) const {
   }
   s.unicast_routes = peer_->node().routes().unicast();
   s.relayed = dataplane_->relayed();
+  s.mac_table_full = dataplane_->is_mac_table_full();
+  s.pod_announcements_full = peer_->is_pod_news_full();
   s.bridge_mtu = network_.mtu();
   s.capture = packets_->capture_status();
   s.capture.why_no_tap = why_no_tap_;

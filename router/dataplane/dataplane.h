@@ -165,6 +165,7 @@ class Dataplane {
       const std::function<std::optional<Duration>(gossip::LinkId)>& by_tcp) const;
   // Learnt here and by the kernel's programs, by address.
   std::vector<MacStatus> macs(TimePoint now) const;
+  bool is_mac_table_full() const { return forwarding_.macs().is_full_for_remote(); }
   const Counters& counters() const { return counters_; }
 
  private:

@@ -85,6 +85,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   Result<> announce_pod(TimePoint now, const AnnouncedPod& pod, PeerEffects& out);
   // What other hosts have announced since then; see PodNews.
   PodNews::News pod_news(TimePoint now, std::uint64_t since) const;
+  bool is_pod_news_full() const { return pod_news_ && pod_news_->full(); }
 
   // Names of containers on this host; only while names are on. `name` is a domain name. Refused
   // beyond a limit.

@@ -62,6 +62,8 @@ class PodNews {
   std::optional<Bytes> state(TimePoint now) const;
   std::optional<std::uint64_t> hash(TimePoint now) const;
   void drop_old(TimePoint now);
+  // Whether announcements have to give way before their time.
+  bool full() const { return entries_.size() >= kPodNewsMax; }
   std::size_t size() const { return entries_.size(); }
 
  private:

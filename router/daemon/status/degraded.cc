@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/status/degraded.h"
 
+#include "gossip/pods_wire.h"
+#include "ipam-crdt/paxos.h"
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/link_format.h"
@@ -8,6 +10,7 @@
 #include "router/daemon/status/node_advice.h"
 #include "router/daemon/status/routes_format.h"
 #include "router/daemon/status/rules_format.h"
+#include "router/dataplane/forwarding/mac_table.h"
 
 namespace weft::daemon {
 namespace {
@@ -78,10 +81,14 @@ void add_ipam(const Snapshot& snapshot, Conditions& out) {
         "IPAM has given its addresses away (weave reset); restart weaver to use it"));
   }
   if (ipam.paxos) {
+    // Each vote lists all electors, which are about twice the quorum.
+    const bool is_too_large = 2 * ipam.paxos->quorum * ipam.paxos->quorum > ipam::Paxos::kNamesMax;
     out.push_back(Condition::problem(
         "ipam-no-consensus"_code,
         "no address can be allocated until the peers agree on the ring: " + ipam_state(ipam) +
-            "; start the other peers, or correct --ipalloc-init"));
+            (is_too_large ? "; the limit for a consensus is about 1,340 hosts, so use "
+                            "--ipalloc-init=seed=NAME"
+                          : "; start the other peers, or correct --ipalloc-init")));
   }
   add_shortages(snapshot, out);
   Conditions rings;
@@ -145,6 +152,23 @@ void add_dns(const Snapshot& snapshot, Conditions& out) {
   }
 }
 
+void add_full_tables(const Snapshot& snapshot, Conditions& out) {
+  if (snapshot.mac_table_full) {
+    out.push_back(Condition::advice(
+        "mac-table-full"_code,
+        "this host has reached its limit of " + std::to_string(overlay::MacTable::kRemoteMacsMax) +
+            " MAC addresses, so frames to further ones are flooded to all hosts; reduce the number "
+            "of containers, or look for one that keeps changing its MAC address"));
+  }
+  if (snapshot.pod_announcements_full) {
+    out.push_back(Condition::advice(
+        "pod-announcements-full"_code,
+        "the mesh has reached its limit of " + std::to_string(gossip::kPodAddressesPerMessageMax) +
+            " announced pods in three minutes; if the API server lags, network policies can "
+            "admit new pods late"));
+  }
+}
+
 void add_host(const Snapshot& snapshot, Conditions& out) {
   if (!snapshot.capture.lost.empty()) {
     out.push_back(Condition::problem("capture-lost"_code,
@@ -185,6 +209,7 @@ Conditions diagnose(const Snapshot& snapshot) {
   add_other_prefixes(snapshot, out);
   if (snapshot.dns) add_dns(snapshot, out);
   if (snapshot.docker) append(out, snapshot.docker->conditions);
+  add_full_tables(snapshot, out);
   add_host(snapshot, out);
   add_route_conditions(snapshot, out);
   add_access_rules_conditions(snapshot, out);

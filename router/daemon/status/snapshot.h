@@ -140,6 +140,8 @@ struct Snapshot {
   std::vector<dataplane::RelayedPeer> relayed;
   swift::PathCounters direct_paths;
   std::vector<dataplane::MacStatus> macs;
+  bool mac_table_full = false;
+  bool pod_announcements_full = false;
   dataplane::Counters counters;
   CaptureStatus capture;
   LostDatagrams lost;

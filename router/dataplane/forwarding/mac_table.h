@@ -52,6 +52,7 @@ class MacTable {
   std::optional<TimePoint> next_sweep() const;
 
   const std::vector<Entry>& entries() const { return entries_; }  // by MAC
+  bool is_full_for_remote() const { return entries_.size() >= kRemoteMacsMax; }
   // How often a MAC found no room.
   std::uint64_t refused() const { return refused_; }
 

@@ -17,6 +17,7 @@ test('daemon', executable('test_daemon', [
   'docker_test.cc',
   'engine_test.cc',
   'fake_control.cc',
+  'fixed_limits_test.cc',
   'forward_plan_test.cc',
   'guard_drift_test.cc',
   'ipam_check_test.cc',
