@@ -43,7 +43,8 @@ std::string unreachable(const std::string& where, const Error& error) {
   if (error.sys_errno == EACCES) {
     return "cannot connect to the daemon at " + where + ": permission denied. Try as root.";
   }
-  if (error.code == Errc::too_large) return "the answer of the daemon at " + where + " is too large";
+  if (error.code == Errc::too_large)
+    return "the answer of the daemon at " + where + " is too large";
   if (error.sys_errno == ETIMEDOUT && is_conntrack_full()) {
     return "the daemon at " + where +
            " did not answer in time, probably because the kernel's connection tracking table is "

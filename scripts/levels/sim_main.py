@@ -5,7 +5,7 @@ import os
 import re
 import sys
 
-from . import builds, scale, sim
+from . import builds, sim
 from .jobs import Runner
 from .tally import Tally
 
@@ -24,17 +24,12 @@ def main():
     parser.add_argument("--replay", type=int, metavar="SEED", help="tell one history to the end")
     parser.add_argument("--mutants", action="store_true",
                         help="put faults into the product, each of which must be found")
-    parser.add_argument("--table", action="store_true",
-                        help="measure 10 to 1,000 peers for docs/internals/benchmarks.md")
     options = parser.parse_args()
     tally = Tally()
     try:
         if options.replay is not None:
             program, = sim.build("weft-sim")
             os.execv(program, [program, "--replay", str(options.replay)])
-        if options.table:
-            scale.run()
-            return 0
         if options.mutants:
             Runner(tally).run([sim.mutants_job()])
             print(tally.closing_line())

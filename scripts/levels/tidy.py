@@ -91,7 +91,7 @@ def _units() -> dict[str, Unit]:
     for entry in json.loads(_read(f"{builds.TIDY.folder}/compile_commands.json")):
         flags = [word.replace("-I", f"-I{entry['directory']}/") if re.match("-I[^/]", word)
                  else word for word in shlex.split(entry["command"])
-                 if word.startswith(("-I", "-isystem", "-D", "-std"))]
+                 if word.startswith(("-I", "-isystem", "-D", "-std", "-fno-access-control"))]
         files = [os.path.join(entry["directory"], entry["file"])]
         if "-unity" in entry["file"]:
             files = re.findall(r"#include<(.*)>", _read(files[0]))

@@ -116,10 +116,10 @@ class Host:
         self.signal(signal.SIGKILL)
         netns.wait_gone(self.record.get("weaver"), 10)
 
-    def http(self, method, target, timeout=5.0):
+    def http(self, method, target, timeout=5.0, address=None):
         """One request to this host's weaver: (status, body)."""
         def work():
-            connection = _Connection(self._http_address(), timeout)
+            connection = _Connection(address or self._http_address(), timeout)
             try:
                 connection.request(method, target)
                 answer = connection.getresponse()

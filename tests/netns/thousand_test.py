@@ -10,7 +10,8 @@ import time
 from harness import (PREFIX, alone, check, cpu_seconds, lab, main, netns, resident_mb, running,
                      state, status, wait_for)
 
-from levels import scale, sim
+from benchmark.scale import simulated
+from levels import sim
 
 PEERS = 1000
 CONNECTIONS = 30  # of each simulated peer, and at least of the real one
@@ -42,7 +43,7 @@ def join_networks(host):
 def begin(program):
     command = netns.command(FEED, program, str(PEERS - 1), str(CONNECTIONS))
     feed = subprocess.Popen(command, stdout=subprocess.PIPE, text=True,
-                            env=dict(os.environ, **scale.ENVIRONMENT))
+                            env=dict(os.environ, **simulated.ENVIRONMENT))
     line = feed.stdout.readline()
     check("feed: 999 simulated peers agree", line.startswith("ready:"), line.strip())
     return feed

@@ -217,6 +217,12 @@ void Feed::on_timer() {
   arm();
 }
 
+void Feed::act(const std::function<void()>& change) {
+  catch_up();
+  change();
+  arm();
+}
+
 void Feed::arm() {
   auto next = world_.next_event();
   for (const auto& [host, edge] : edges_) {

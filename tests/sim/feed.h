@@ -24,6 +24,8 @@ class Feed {
   ~Feed();
 
   Result<> listen();
+  // Changes the world from outside, at the present time.
+  void act(const std::function<void()>& change);
 
  private:
   // The real side of a host that has one.

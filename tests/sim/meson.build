@@ -18,9 +18,14 @@ if get_option('tests')
     link_with: sim_world, dependencies: [peer_dep, test_dep]), suite: 'sim', timeout: 600)
 endif
 
-# Measures instead of checking: a row of docs/internals/benchmarks.md.
-executable('weft-scale', ['scale_main.cc', 'scale_world.cc'], include_directories: root_inc,
-  dependencies: [peer_dep], build_by_default: false)
+# The two instruments of `scripts/bench scale`. The linker wraps only calls between objects.
+executable('weft-scale',
+  ['scale_main.cc', 'metered_mesh.cc', 'scale_world.cc', 'lifecycle/toy_curves.cc'],
+  include_directories: root_inc, dependencies: [peer_dep], override_options: ['unity=off'],
+  link_args: '-Wl,--wrap=crypto_sign_ed25519_verify_detached', build_by_default: false)
+executable('weft-crowd', ['crowd_main.cc', 'crowd.cc', 'feed.cc', 'scale_world.cc'],
+  include_directories: root_inc, dependencies: [peer_dep, dataplane_dep, io_dep, health_dep],
+  cpp_args: '-fno-access-control', override_options: control_plane, build_by_default: false)
 # A mesh that real weavers join; see tests/netns/thousand_test.py.
 executable('weft-feed', ['feed_main.cc', 'feed.cc', 'scale_world.cc'],
   include_directories: root_inc, dependencies: [peer_dep, dataplane_dep, io_dep],

@@ -1,161 +1,194 @@
 // SPDX-License-Identifier: Apache-2.0
-// One row of the scale table: plays cold start, quiet, allocations, one changed connection, a join,
-// churn and the loss of a third, and prints what each took. scripts/sim --table runs it for every
-// size.
+// Takes a simulated mesh through some phases, and prints each one's cost per host as a line of
+// JSON. It exits with status 1 if the mesh misses a goal. `scripts/bench scale` runs it.
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
+#include <map>
+#include <set>
 #include <string_view>
 
-#include <sys/resource.h>
-
 #include "base/text.h"
-#include "tests/sim/scale_world.h"
+#include "tests/sim/metered_mesh.h"
+
+namespace {
 
 using namespace weft;
 using namespace weft::sim;
 using namespace std::chrono_literals;
 
-namespace {
+constexpr Duration kPatience = 300s;
+constexpr std::size_t kHostsMin = 20;
 
-double cpu_seconds() {
-  rusage usage{};
-  getrusage(RUSAGE_SELF, &usage);
-  auto seconds = [](const timeval& t) {
-    return static_cast<double>(t.tv_sec) + static_cast<double>(t.tv_usec) / 1e6;
-  };
-  return seconds(usage.ru_utime) + seconds(usage.ru_stime);
-}
+std::uint64_t signature_checks = 0;
 
-double resident_mb() {
-  rusage usage{};
-  getrusage(RUSAGE_SELF, &usage);
-  return static_cast<double>(usage.ru_maxrss) / 1024;
-}
-
-// Prints "name=value" pairs, one scenario a line, as each is done.
-class Meter {
- public:
-  explicit Meter(ScaleWorld& world) : world_(world) { begin(); }
-  void begin() {
-    cpu_ = cpu_seconds();
-    bytes_ = world_.bytes();
-    from_ = world_.now();
-  }
-  void report(const char* scenario, std::optional<Duration> took) {
-    auto hosts = static_cast<double>(std::max<std::size_t>(world_.live(), 1));
-    double span = std::chrono::duration<double>(world_.now() - from_).count();
-    double bytes = static_cast<double>(world_.bytes() - bytes_) / hosts;
-    std::printf(
-        "scenario=%s seconds=%.1f bytes_per_s_per_peer=%.0f bytes_per_peer=%.0f "
-        "cpu_s_per_peer=%.4f mb_per_peer=%.2f connections=%zu converged=%s\n",
-        scenario, took ? std::chrono::duration<double>(*took).count() : span, bytes / span, bytes,
-        (cpu_seconds() - cpu_) / hosts, resident_mb() / hosts, world_.connections(),
-        took ? "yes" : world_.disagreement().c_str());
-    std::fflush(stdout);
-    begin();
-  }
-
- private:
-  ScaleWorld& world_;
-  double cpu_ = 0;
-  std::uint64_t bytes_ = 0;
-  TimePoint from_;
+struct Outcome {
+  double events = 1;  // what the costs are divided by
+  Duration took{};    // until its goal; zero if it has none
 };
 
-std::size_t random_live(ScaleWorld& world, std::size_t from) {
-  for (;;) {
-    auto id = from + world.rng().below(world.size() - from);
-    if (world.up(id)) return id;
-  }
+[[noreturn]] void miss(const std::string& goal) {
+  std::fprintf(stderr, "%s\n", goal.c_str());
+  std::_Exit(1);
 }
 
-// One container somewhere gets an address each second. That changes how much of its host's range is
-// free, and with it the ring that all tell one another.
-void allocations(ScaleWorld& world, std::size_t seconds) {
-  for (std::size_t at = 0; at < seconds; ++at) {
-    world.call(random_live(world, 0), [&](peer::Peer& peer, auto& out) {
-      const Cidr range = peer.allocator()->config().universe;
-      peer.on_request(world.now(), {at + 1},
-                      ipam::Allocate{"container" + std::to_string(at), range}, out);
-    });
-    world.run_for(1s);
+Duration await(MeteredMesh& mesh, const char* goal, const std::function<bool()>& is_reached) {
+  const TimePoint since = mesh.world().now();
+  while (!is_reached()) {
+    if (mesh.world().now() > since + kPatience) miss(std::string("not in time: ") + goal);
+    mesh.world().run_for(500ms);
   }
+  return mesh.world().now() - since;
 }
 
-// One host leaves or joins each second.
-void churn(ScaleWorld& world, std::size_t seconds, std::size_t seeds) {
-  for (std::size_t at = 0; at < seconds; ++at) {
-    if (at % 2 == 0) {
-      world.kill(random_live(world, seeds));
-    } else {
-      world.start(world.size());
-    }
-    world.run_for(1s);
-  }
+Duration await_routes(MeteredMesh& mesh) {
+  return await(mesh, "all hosts know the same topology", [&] { return mesh.world().converged(); });
 }
 
-std::size_t number(const char* text) {
-  auto value = parse_u64(text);
-  if (!value) {
-    std::fprintf(stderr, "not a number: %s\n", text);
-    std::exit(2);
+void check_addresses(MeteredMesh& mesh) {
+  await(mesh, "all hosts have the same ring", [&] { return mesh.rings_agree(); });
+  if (mesh.duplicate_addresses() != 0) miss("two containers have the same address");
+}
+
+// Includes the minute in which the hosts close the connections that they do not need.
+Outcome start(MeteredMesh& mesh) {
+  mesh.world().run_for(1s);
+  for (std::size_t id = 0; id < mesh.world().size(); ++id)
+    mesh.configure(id);
+  const Duration took = 1s + await_routes(mesh);
+  mesh.world().run_for(60s);
+  await_routes(mesh);
+  return {.took = took};
+}
+
+Outcome add(MeteredMesh& mesh) {
+  for (std::size_t id = 0; id < mesh.world().size(); ++id)
+    mesh.allocate(id);
+  const Duration took =
+      await(mesh, "every host has an address", [&] { return mesh.all_have_an_address(); });
+  check_addresses(mesh);
+  mesh.world().run_for(120s);  // The ring's free counts spread only by periodic gossip.
+  return {.took = took};
+}
+
+Outcome idle(MeteredMesh& mesh) {
+  mesh.world().run_for(60s);
+  return {.events = 60};
+}
+
+// Each host replaces a container every 100 s.
+Outcome churn(MeteredMesh& mesh) {
+  const std::size_t hosts = mesh.world().size();
+  const std::size_t count = hosts / 2;
+  for (std::size_t i = 0; i < count; ++i) {
+    mesh.replace_container();
+    mesh.world().run_for(Duration(100s) / hosts);
   }
-  return static_cast<std::size_t>(*value);
+  check_addresses(mesh);
+  return {.events = static_cast<double>(count)};
+}
+
+Outcome join(MeteredMesh& mesh) {
+  const std::size_t id = mesh.world().size();
+  mesh.start(id);
+  const Duration took = await_routes(mesh);
+  mesh.allocate(id);
+  await(mesh, "the new host has an address", [&] { return mesh.all_have_an_address(); });
+  check_addresses(mesh);
+  return {.took = took};
+}
+
+Outcome restart(MeteredMesh& mesh) {
+  for (std::size_t id = 0; id < mesh.world().size(); id += 10)
+    mesh.world().kill(id);
+  mesh.world().run_for(2s);
+  for (std::size_t id = 0; id < mesh.world().size(); id += 10)
+    mesh.start(id);
+  const Duration took = await_routes(mesh);
+  check_addresses(mesh);
+  return {.took = took};
+}
+
+// A third of the hosts is cut off for half a minute, and all hosts allocate meanwhile.
+Outcome heal(MeteredMesh& mesh) {
+  std::set<std::size_t> apart;
+  for (std::size_t id = 0; id < mesh.world().size(); id += 3)
+    apart.insert(id);
+  mesh.world().partition(apart);
+  mesh.world().run_for(15s);
+  for (std::size_t id = 0; id < mesh.world().size(); ++id)
+    mesh.allocate(id);
+  mesh.world().run_for(15s);
+  if (mesh.all_have_routes()) miss("the partition had no effect");
+  mesh.world().partition({});
+  const Duration took = await_routes(mesh);
+  check_addresses(mesh);
+  return {.took = took};
+}
+
+void measure(MeteredMesh& mesh, std::string_view name, Outcome (*phase)(MeteredMesh&)) {
+  signature_checks = 0;
+  const std::clock_t before = std::clock();
+  const Outcome outcome = phase(mesh);
+  const double cpu_ms = 1e3 * static_cast<double>(std::clock() - before) / CLOCKS_PER_SEC;
+  const std::vector<HostCost> costs = mesh.take_costs();
+  const double shares = static_cast<double>(costs.size()) * outcome.events;
+  const auto mean = [&](std::uint64_t HostCost::*field) {
+    std::uint64_t sum = 0;
+    for (const HostCost& cost : costs)
+      sum += cost.*field;
+    return static_cast<double>(sum) / shares;
+  };
+  const auto busiest = static_cast<double>(std::ranges::max(costs, {}, &HostCost::bytes).bytes);
+  std::printf(R"({"phase": "%s", "s": %g, "cpu_ms": %g, "kb": %g, "busiest_kb": %g, )"
+              R"("messages": %g, "signatures": %g, "commits": %g, "route_changes": %g})"
+              "\n",
+              std::string(name).c_str(), std::chrono::duration<double>(outcome.took).count(),
+              cpu_ms / shares, mean(&HostCost::bytes) / 1e3, busiest / 1e3 / outcome.events,
+              mean(&HostCost::messages), static_cast<double>(signature_checks) / shares,
+              mean(&HostCost::commits), mean(&HostCost::route_changes));
+  std::fflush(stdout);
+}
+
+int usage() {
+  std::fputs("usage: weft-scale HOSTS cluster|standalone SEED start [add [PHASE]...]\n", stderr);
+  return 2;
 }
 
 }  // namespace
 
+// The curves are replaced by fast ones (lifecycle/toy_curves.cc), so signature checks are counted
+// instead of timed. The linker's option --wrap defines these names.
+// NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming)
+extern "C" int __real_crypto_sign_ed25519_verify_detached(const unsigned char*,
+                                                          const unsigned char*, unsigned long long,
+                                                          const unsigned char*);
+extern "C" int __wrap_crypto_sign_ed25519_verify_detached(const unsigned char* signature,
+                                                          const unsigned char* message,
+                                                          unsigned long long size,
+                                                          const unsigned char* key) {
+  ++signature_checks;
+  return __real_crypto_sign_ed25519_verify_detached(signature, message, size, key);
+}
+// NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming)
+
 int main(int argc, char** argv) {
-  ScaleOptions options;
-  std::size_t churn_seconds = 60;
-  for (int i = 1; i < argc; ++i) {
-    std::string_view flag = argv[i];
-    const char* value = i + 1 < argc ? argv[i + 1] : "";
-    if (flag == "--no-delta") {
-      options.delta = false;
-    } else if (flag == "--password") {
-      options.password = true;
-    } else if (flag == "--peers") {
-      options.hosts = number(value);
-      ++i;
-    } else if (flag == "--conn-limit") {
-      options.conn_limit = number(value);
-      ++i;
-    } else if (flag == "--churn") {
-      churn_seconds = number(value);
-      ++i;
-    } else if (flag == "--seed") {
-      options.seed = number(value);
-      ++i;
-    } else {
-      std::fprintf(stderr,
-                   "usage: weft-scale [--peers N] [--conn-limit N] [--no-delta] "
-                   "[--password] [--churn SECONDS] [--seed N]\n");
-      return 2;
-    }
-  }
-  ScaleWorld world(options);
-  Meter meter(world);
-  auto cold = world.run_until_converged(600s);
-  meter.report("cold", cold);
-  if (!cold) return 1;
-  world.run_for(60s);
-  meter.begin();
-  world.run_for(120s);
-  meter.report("quiet", Duration(120s));
-  allocations(world, 120);
-  meter.report("allocations", Duration(120s));
-  world.break_connection(random_live(world, options.seeds));
-  meter.report("changed", world.run_until_converged(120s));
-  world.start(world.size());
-  meter.report("join", world.run_until_converged(300s));
-  churn(world, churn_seconds, options.seeds);
-  meter.report("churn", std::chrono::seconds(churn_seconds));
-  (void)world.run_until_converged(300s);
-  for (std::size_t i = 0; i < options.hosts / 3; ++i)
-    world.kill(random_live(world, options.seeds));
-  meter.begin();
-  auto loss = world.run_until_converged(600s);
-  meter.report("loss", loss);
-  return loss ? 0 : 1;
+  const std::map<std::string_view, Outcome (*)(MeteredMesh&)> phases{
+      {"start", start}, {"add", add},         {"idle", idle}, {"churn", churn},
+      {"join", join},   {"restart", restart}, {"heal", heal}};
+  const std::vector<std::string_view> words(argv + 1, argv + argc);
+  if (words.size() < 4) return usage();
+  const std::uint64_t hosts = parse_u64(words[0]).value_or(0);
+  const auto seed = parse_u64(words[2]);
+  const bool is_cluster = words[1] == "cluster";
+  if (hosts < kHostsMin || !seed || (!is_cluster && words[1] != "standalone")) return usage();
+  const auto wanted = std::span(words).subspan(3);
+  if (!std::ranges::all_of(wanted, [&](auto name) { return phases.contains(name); }))
+    return usage();
+  MeteredMesh mesh(hosts, is_cluster ? MeteredMesh::Kind::cluster : MeteredMesh::Kind::standalone,
+                   *seed);
+  for (const std::string_view name : wanted)
+    measure(mesh, name, phases.at(name));
+  std::_Exit(0);  // Destroying a thousand peers would take seconds.
 }

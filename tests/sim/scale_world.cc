@@ -41,13 +41,12 @@ void ScaleWorld::start(std::size_t id) {
   ++host.incarnation;
   host.rng = std::make_unique<SeededRng>(rng_.next());
   PeerUid uid{rng_.next() | 1};
-  auto name = PeerName::from_u48(kFirstName + id);
+  const PeerName name = ScaleWorld::name(id);
   peer::PeerConfig config{.node = {.name = name,
                                    .nickname = "host" + std::to_string(id),
                                    .uid = uid,
                                    .conn_limit = options_.conn_limit,
-                                   .discovery = options_.dials == 0,
-                                   .delta_gossip = options_.delta},
+                                   .discovery = options_.dials == 0},
                           .allocator = {}};
   if (options_.password) {
     config.node.secrets.emplace_back("simulated");
@@ -57,7 +56,7 @@ void ScaleWorld::start(std::size_t id) {
     auto range = *Cidr::parse("10.32.0.0/12");
     std::vector<PeerName> owners;
     for (std::size_t i = 0; i < options_.hosts; ++i)
-      owners.push_back(PeerName::from_u48(kFirstName + i));
+      owners.push_back(ScaleWorld::name(i));
     config.allocator = ipam::AllocatorConfig{.name = name,
                                              .uid = uid,
                                              .nickname = config.node.nickname,
@@ -89,13 +88,6 @@ void ScaleWorld::kill(std::size_t id) {
     drop(pipe, id);
 }
 
-void ScaleWorld::break_connection(std::size_t id) {
-  auto& pipes = hosts_[id]->pipes;
-  if (pipes.empty()) return;
-  const auto which = static_cast<std::ptrdiff_t>(rng_.below(pipes.size()));
-  drop(std::next(pipes.begin(), which)->second, std::nullopt);
-}
-
 void ScaleWorld::partition(std::set<std::size_t> hosts) {
   apart_ = std::move(hosts);
   for (std::size_t id = 0; id < hosts_.size(); ++id) {
@@ -111,6 +103,10 @@ std::size_t ScaleWorld::live() const {
   for (std::size_t id = 0; id < hosts_.size(); ++id)
     count += up(id) ? 1 : 0;
   return count;
+}
+
+PeerName ScaleWorld::name(std::size_t host) {
+  return PeerName::from_u48(kFirstName + host);
 }
 
 Ipv4Addr ScaleWorld::address(std::size_t host) {

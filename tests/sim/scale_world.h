@@ -22,7 +22,6 @@ struct ScaleOptions {
   std::uint64_t seed = 1;
   std::size_t hosts = 10;
   std::size_t conn_limit = 0;  // 0: none, a full mesh
-  bool delta = true;
   bool ipam = true;
   std::optional<ipam::InitMode> ipam_init{};  // by default, all first hosts are seeds of the ring
   bool password = false;
@@ -47,8 +46,6 @@ class ScaleWorld {
   // Starts a host that is down, or a new one.
   void start(std::size_t id);
   void kill(std::size_t id);  // its sockets close
-  // Closes one connection of the host, if it has one.
-  void break_connection(std::size_t id);
   // Separates these hosts from all others, in place of the last such group.
   void partition(std::set<std::size_t> hosts);
   const peer::Peer& peer_of(std::size_t host) const { return *hosts_[host]->peer; }
@@ -78,6 +75,7 @@ class ScaleWorld {
   using PeerCall = std::function<void(peer::Peer&, peer::PeerEffects&)>;
   // Calls the host's peer, if it is up, and carries out what comes of it.
   void call(std::size_t id, const PeerCall& what);
+  static PeerName name(std::size_t host);
   static Ipv4Addr address(std::size_t host);
   // Of which host it is the address, whether there is such a host or not.
   static std::size_t host_at(const IpAddr& ip);

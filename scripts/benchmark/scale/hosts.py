@@ -34,6 +34,7 @@ class Hosts:
                                  "or set WEFT_LAB_PREFIX")
         # In memory, or all hosts would wait for one disk.
         self._folder = tempfile.mkdtemp(prefix="weft-scale-", dir="/dev/shm")
+        self.password_file = f"{self._folder}/password"
         self.all = [Host(number, f"{self._prefix}h{number}", f"{self._folder}/h{number}", {})
                     for number in range(1, count + 2)]
         self.first, self.newcomer = self.all[:-1], self.all[-1]
@@ -42,8 +43,8 @@ class Hosts:
         return f"{self._prefix}p{host.number}"
 
     def build(self) -> None:
-        Path(self._folder, "password").touch(0o600)
-        Path(self._folder, "password").write_text(secrets.token_urlsafe(18))
+        Path(self.password_file).touch(0o600)
+        Path(self.password_file).write_text(secrets.token_urlsafe(18))
         underlay.build(self._switch, {})
         # Otherwise the switch would run every packet through the IP firewall.
         with contextlib.suppress(FileNotFoundError):
@@ -94,7 +95,7 @@ class Hosts:
         with self._gate() as wait_at_gate:
             for host in hosts:
                 seeds = [number for number in range(1, SEEDS + 1) if number != host.number]
-                host.start(f"{self.bin}/weaver", self._flags, seeds, f"{self._folder}/password",
+                host.start(f"{self.bin}/weaver", self._flags, seeds, self.password_file,
                            len(self.first), wait_at_gate, functools.partial(self._prepare, host))
 
     @contextlib.contextmanager
