@@ -408,6 +408,8 @@ class Node {
   void on_timer(Timer timer);
   void settle_routes();  // if they are out of date
   void recalculate_routes();
+  bool are_routes_held_back() const;  // see kRoutesDelayBusy
+  void send_statements();
   void collect_peers();
   void gossip_periodically();
   void tend_links();
@@ -448,6 +450,8 @@ class Node {
   Effects* out_ = nullptr;  // output of the current event; null between events
   Timers<Timer> timers_;
   TokenBucket prompt_routes_{10, std::chrono::seconds(1)};  // see kRoutesDelayBusy
+  bool routes_back_off_ = false;
+  std::map<PeerName, trust::Statement> unsent_statements_;  // They wait for current routes.
   bool started_ = false;
   TimePoint ring_awaited_until_{};  // we have none, and have asked a neighbour
   std::optional<TimePoint> collect_latest_;

@@ -92,9 +92,10 @@ std::vector<PeerName> Topology::collect(const std::map<PeerName, PeerName>& reac
     connections_ -= it->second.connections.size();
     set_short_id(it->second, std::nullopt);
     histories_.erase(it->first);
+    note_identity(it->first);
     it = peers_.erase(it);
   }
-  if (!gone.empty()) identity_revision_ = ++revision_;
+  if (!gone.empty()) ++revision_;
   return gone;
 }
 
@@ -218,7 +219,22 @@ void Topology::insert(PeerRecord record) {
     history.check += fingerprint(connection);
   histories_.emplace(name, std::move(history));
   peers_.emplace(name, std::move(record));
-  identity_revision_ = ++revision_;
+  ++revision_;
+  note_identity(name);
+}
+
+void Topology::note_identity(PeerName peer) {
+  constexpr std::size_t kChangesKept = 256;
+  ++identity_revision_;
+  identity_changes_.push_back(peer);
+  if (identity_changes_.size() > kChangesKept) identity_changes_.pop_front();
+}
+
+std::optional<std::set<PeerName>> Topology::identities_changed_since(std::uint64_t revision) const {
+  const std::uint64_t count = identity_revision_ - revision;
+  if (count > identity_changes_.size()) return std::nullopt;
+  return std::set(identity_changes_.end() - static_cast<std::ptrdiff_t>(count),
+                  identity_changes_.end());
 }
 
 void Topology::apply_own(const PeerRecord& update, Applied& applied) {
@@ -261,7 +277,7 @@ void Topology::replace(PeerRecord& stored, PeerRecord update, Applied& applied) 
   stored.signature = update.signature;
   set_short_id(stored, update.short_id);
   ++revision_;
-  if (!same_identity) identity_revision_ = revision_;
+  if (!same_identity) note_identity(stored.name);
 }
 
 void Topology::resolve(const PeerRecord& stored, PeerRecord& update, Applied& applied) const {

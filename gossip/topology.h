@@ -4,6 +4,7 @@
 // become unreachable. Our own record lives here too. docs/wire/gossip.md.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -78,6 +79,8 @@ class Topology {
   // The same for which peers there are, and their UIDs, nicknames and keys. Most changes concern
   // only connections.
   std::uint64_t identity_revision() const { return identity_revision_; }
+  // The peers that those changes concerned; nothing if the revision is too old to tell.
+  std::optional<std::set<PeerName>> identities_changed_since(std::uint64_t revision) const;
 
  private:
   PeerRecord& mutable_self();
@@ -110,6 +113,7 @@ class Topology {
   // Adds the changes that `update` is about to make to the history of `stored`.
   void record_changes(const PeerRecord& stored, const PeerRecord& update);
   void note_own(PeerName peer);
+  void note_identity(PeerName peer);
 
   PeerName self_;
   std::map<PeerName, PeerRecord> peers_;
@@ -118,7 +122,8 @@ class Topology {
   std::size_t connections_ = 0;  // over all records
   std::uint64_t revision_ = 1;
   std::uint64_t identity_revision_ = 1;
-  PeerUid foreign_uid_;  // the last foreign claimant of our name
+  std::deque<PeerName> identity_changes_;  // one for each of the latest identity revisions
+  PeerUid foreign_uid_;                    // the last foreign claimant of our name
   unsigned foreign_bumps_ = 0;
 };
 

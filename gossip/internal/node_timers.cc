@@ -100,8 +100,13 @@ void Node::run_connector_now() {
 
 void Node::request_routes() {
   if (timers_.armed(Timer::routes)) return;
-  const bool busy = topology_.peers().size() > LinkPlan::kFullMeshMax && !prompt_routes_.take(now_);
-  timers_.arm(Timer::routes, now_ + (busy ? kRoutesDelayBusy : kRoutesDelay));
+  routes_back_off_ =
+      topology_.peers().size() > LinkPlan::kFullMeshMax && !prompt_routes_.take(now_);
+  timers_.arm(Timer::routes, now_ + (routes_back_off_ ? kRoutesDelayBusy : kRoutesDelay));
+}
+
+bool Node::are_routes_held_back() const {
+  return routes_back_off_ && timers_.armed(Timer::routes);
 }
 
 void Node::settle_routes() {
@@ -112,7 +117,10 @@ void Node::recalculate_routes() {
   const bool routes = routes_.recalculate(topology_.peers());
   const bool hosts = find_pairing_hosts();
   if (routes || hosts) out_->emplace_back(RoutesChanged{});
-  timers_.arm_unless_armed(Timer::discovery, now_ + kDiscoveryDelay);
+  // Discovery needs current routes, so an earlier run would end their back-off.
+  timers_.arm_unless_armed(Timer::discovery,
+                           now_ + (routes_back_off_ ? kRoutesDelayBusy : kDiscoveryDelay));
+  send_statements();
   // Enforce the limit later: the caller may be using a connection that would be closed.
   if (config_.conn_limit != 0 && links_.table().size() > config_.conn_limit)
     timers_.arm(Timer::limit, now_);

@@ -105,10 +105,17 @@ void Node::carry_out_trust() {
 }
 
 void Node::pass_on_statements(const std::vector<trust::Statement>& statements) {
+  for (const auto& statement : statements)
+    unsent_statements_.insert_or_assign(statement.name, statement);
+  if (are_routes_held_back()) return;  // recalculate_routes() sends them
   settle_routes();
+  send_statements();
+}
+
+void Node::send_statements() {
   std::map<PeerName, trust::Statements> to;
-  for (const auto& statement : statements) {
-    for (const auto hop : routes_.broadcast_all(statement.name))
+  for (const auto& [name, statement] : std::exchange(unsent_statements_, {})) {
+    for (const auto hop : routes_.broadcast_all(name))
       to[hop].all.push_back(statement);
   }
   for (const auto& [hop, theirs] : to) {

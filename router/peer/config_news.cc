@@ -244,22 +244,36 @@ bool ConfigNews::has_right_key(const HostReport& report) const {
   return known.document.join_policy == trust::JoinPolicy::weave;
 }
 
-void ConfigNews::on_mesh_change(TimePoint now, Effects& out) {
+void ConfigNews::review_report(TimePoint now, PeerName host, Effects& out) {
+  const auto found = reports_.find(host);
+  if (found == reports_.end()) return;
+  Held& held = found->second;
+  const bool is_disowned = host != topology_.self().name && !has_right_key(held.report);
+  if (!is_disowned && is_current(held.report) != held.stale_since.has_value()) return;
+  count_changes(held.report.fields, {});
+  out.changed = true;
+  if (is_disowned) {
+    report_bytes_ -= entry_size(held.report);
+    reports_.erase(found);
+    return;
+  }
+  held.stale_since = held.stale_since ? std::nullopt : std::optional(now);
+  expire_at_ = earliest(expire_at_, now + kReportGrace);
+}
+
+void ConfigNews::on_mesh_change(TimePoint now, Effects& out,
+                                const std::optional<std::set<PeerName>>& only) {
   for (auto at = early_documents_.begin(); at != early_documents_.end();) {
     const bool decided = is_admin(at->second.admin);
     if (decided && take_document(at->second, out)) trust::append_entry(out.broadcast, at->second);
     at = decided ? early_documents_.erase(at) : std::next(at);
   }
-  const auto is_disowned = [this](const Held& held) {
-    return held.report.name != topology_.self().name && !has_right_key(held.report);
-  };
-  if (erase_reports(is_disowned)) out.changed = true;
-  for (auto& [name, held] : reports_) {
-    if (is_current(held.report) != held.stale_since.has_value()) continue;
-    held.stale_since = held.stale_since ? std::nullopt : std::optional(now);
-    expire_at_ = earliest(expire_at_, now + kReportGrace);
-    count_changes(held.report.fields, {});
-    out.changed = true;
+  if (only) {
+    for (const PeerName host : *only)
+      review_report(now, host, out);
+  } else {
+    for (auto next = reports_.begin(); next != reports_.end();)
+      review_report(now, (next++)->first, out);
   }
   std::erase_if(dropped_, [this](const auto& entry) {
     const gossip::PeerRecord* record = topology_.find(entry.first);

@@ -84,7 +84,9 @@ class ConfigNews final : public Replica {
   // A message that was fetched from a neighbor.
   void on_page(TimePoint now, ByteView message, Effects& out);
   // The topology or the membership has changed.
-  void on_mesh_change(TimePoint now, Effects& out);
+  // If only some hosts' records have changed, `only` names them.
+  void on_mesh_change(TimePoint now, Effects& out,
+                      const std::optional<std::set<PeerName>>& only = std::nullopt);
   // In its place, if only connections have changed. It does not look at every report.
   void on_connections_change(TimePoint now);
   // The grace time of the host's stale report begins again.
@@ -145,6 +147,7 @@ class ConfigNews final : public Replica {
   bool has_room(PeerName name, std::size_t size) const;
   // All changes of reports_ go through these two, so that the size and the revisions follow.
   Held& put_report(Held held);
+  void review_report(TimePoint now, PeerName host, Effects& out);
   bool erase_reports(const std::function<bool(const Held&)>& goes);
   void count_changes(const trust::ReportFields& before, const trust::ReportFields& after);
   void promote_early_reports(Effects& out);

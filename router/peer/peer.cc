@@ -306,8 +306,9 @@ void Peer::settle(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
     if (auto* trust = std::get_if<gossip::TrustChanged>(&effect)) {
       std::visit([&](auto& change) { out.store.emplace_back(std::move(change)); }, trust->change);
       if (std::holds_alternative<trust::StoreSigner>(trust->change)) continue;
-      config_identity_revision_ = 0;
-      review_config(now, raised, out);
+      const auto* met = std::get_if<trust::StoreMet>(&trust->change);
+      if (met == nullptr) config_identity_revision_ = 0;  // Any host's report may be concerned.
+      review_config(now, raised, out, met != nullptr ? std::optional(met->name) : std::nullopt);
       follow_guests(now, raised, out);
       continue;
     }

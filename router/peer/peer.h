@@ -233,7 +233,9 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   void hear_of_config(TimePoint now, const gossip::ChannelMessage& message, gossip::Effects& raised,
                       PeerEffects& out);
   void take_config_page(TimePoint now, ByteView page, gossip::Effects& raised, PeerEffects& out);
-  void review_config(TimePoint now, gossip::Effects& raised, PeerEffects& out);
+  // `met`: a host whose key or password this host has just noted.
+  void review_config(TimePoint now, gossip::Effects& raised, PeerEffects& out,
+                     std::optional<PeerName> met = std::nullopt);
   void on_config_deadline(TimePoint now, PeerEffects& out);
   void carry_config(TimePoint now, PeerName origin, ConfigNews::Effects news,
                     gossip::Effects& raised, PeerEffects& out);

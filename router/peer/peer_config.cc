@@ -39,14 +39,17 @@ void Peer::take_config_page(TimePoint now, ByteView page, gossip::Effects& raise
   carry_config(now, node_.name(), std::move(news), raised, out);
 }
 
-void Peer::review_config(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
+void Peer::review_config(TimePoint now, gossip::Effects& raised, PeerEffects& out,
+                         std::optional<PeerName> met) {
   config_revision_ = node_.topology().revision();
   ConfigNews::Effects news;
-  const std::uint64_t identities = node_.topology().identity_revision();
-  if (std::exchange(config_identity_revision_, identities) == identities) {
+  auto changed = node_.topology().identities_changed_since(config_identity_revision_);
+  config_identity_revision_ = node_.topology().identity_revision();
+  if (changed && met) changed->insert(*met);
+  if (changed && changed->empty()) {
     config_news_.on_connections_change(now);
   } else {
-    config_news_.on_mesh_change(now, news);
+    config_news_.on_mesh_change(now, news, changed);
   }
   carry_config(now, node_.name(), std::move(news), raised, out);
   review_postponed(now, gossip::Channel::config, raised);

@@ -141,6 +141,12 @@ std::vector<HostCost> MeteredMesh::take_costs() {
   return std::exchange(costs_, {});
 }
 
+bool MeteredMesh::all_have_routes() const {
+  for (std::size_t id = 0; id < world_.size(); ++id)
+    if (world_.node(id).routes().unicast().size() != world_.size()) return false;
+  return true;
+}
+
 bool MeteredMesh::all_have_an_address() const {
   for (std::size_t id = 0; id < world_.size(); ++id)
     if (world_.peer_of(id).allocator()->owned().empty()) return false;

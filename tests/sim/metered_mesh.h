@@ -40,6 +40,7 @@ class MeteredMesh {
 
   // Each host's cost since the last call.
   std::vector<HostCost> take_costs();
+  bool all_have_routes() const;
   bool all_have_an_address() const;
   // Whether all hosts give each range the same owner.
   bool rings_agree() const;

@@ -42,8 +42,12 @@ Duration await(MeteredMesh& mesh, const char* goal, const std::function<bool()>&
   return mesh.world().now() - since;
 }
 
+// Returns the time until the routes are complete. Hosts go on choosing their links after that.
 Duration await_routes(MeteredMesh& mesh) {
-  return await(mesh, "all hosts know the same topology", [&] { return mesh.world().converged(); });
+  const Duration took =
+      await(mesh, "every host has a route to every other", [&] { return mesh.all_have_routes(); });
+  await(mesh, "all hosts know the same topology", [&] { return mesh.world().converged(); });
+  return took;
 }
 
 void check_addresses(MeteredMesh& mesh) {

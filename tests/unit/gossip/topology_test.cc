@@ -67,6 +67,23 @@ TEST_CASE("topology: identity revision: it follows peers and their runs, but not
   CHECK(topology.identity_revision() != seen);
 }
 
+TEST_CASE("topology: it names the peers whose identity has changed, unless that is too long ago") {
+  auto topology = us();
+  topology.apply({record(2, 1, {1}), record(3, 1)});
+  const std::uint64_t seen = topology.identity_revision();
+  CHECK(topology.identities_changed_since(seen) == std::set<PeerName>());
+  auto restarted = record(2, 2, {1});
+  restarted.uid = {5000};
+  topology.apply({restarted, record(3, 2, {1}), record(4, 1)});
+  CHECK(topology.identities_changed_since(seen) == std::set{name(2), name(4)});
+  topology.collect();
+  CHECK(topology.identities_changed_since(seen) == std::set{name(2), name(3), name(4)});
+  CHECK_FALSE(topology.identities_changed_since(0).has_value());
+  for (std::uint64_t peer = 10; peer < 1000; ++peer)
+    topology.apply({record(peer, 1)});
+  CHECK_FALSE(topology.identities_changed_since(seen).has_value());
+}
+
 TEST_CASE("topology: versions: only newer records are taken, then newer UIDs, then a short ID") {
   auto topology = us();
   topology.apply({record(2, 5)});
