@@ -13,7 +13,7 @@ jobs:
       fail-fast: false
       matrix:
         suite: [tsan, asan, fuzz, optimized, tidy, simulation, chaos, breakages, slow, full-size,
-                large, releases, kernels, kernels-rules, machines, newest, debian, packages]
+                large, scale, releases, kernels, kernels-rules, machines, newest, debian, packages]
     uses: ./.github/workflows/tests.yml
     with:
       arguments: --suite ${{ matrix.suite }}

@@ -44,6 +44,7 @@ FULL_SIZE = {"WEFT_NAT": "all", "WEFT_NODES": "all", "WEFT_POLICY_CASES": "all",
              "WEFT_TEST_SIZE": "full"}
 SCALABLE = ("access_owners", "any_node", "cni_cycles", "invitations", "ipam", "kube", "kube_turns",
             "nat", "policy", "policy_nodes", "poor_links", "swift", "swift_kernel", "swift_peers")
+SCALE = ("scale", "pods.start_floods", "idle_links.stalled_host")
 # The cases that upgrade from a release, roll back to it, or share a mesh with it.
 MIXED = ("access_faults.released_weft", "access_owners.released_weft", "big_tcp.rollback",
          "boundary.saved_rules_and_rollback",
@@ -65,7 +66,7 @@ def _has(mark: str) -> parts.Marks:
 
 def _is_in_ci(marks: Collection[str]) -> bool:
     """Each case has its program's name among its marks."""
-    return not {*marks} & {"slow", "judge", "guest", *LARGE}
+    return not {*marks} & {"slow", "judge", "guest", "scale", *LARGE}
 
 
 def _is_slow(marks: Collection[str]) -> bool:
@@ -110,6 +111,8 @@ SUITES = (
           [parts.netns(SCALABLE, _is_in_ci, FULL_SIZE)], 2 * CORES),
     Suite("large", "limits, overload, large meshes, and Debian 13's runtimes and firewalls",
           [parts.netns(LARGE, env=FULL_SIZE)], CORES),
+    Suite("scale", "counts and bytes per host in meshes of 130 to 1,000 hosts",
+          [parts.netns(SCALE, env=FULL_SIZE)], CORES),
     Suite("releases", "upgrades, rollbacks and mixed meshes with each earlier release",
           [parts.netns(MIXED, release=commit) for commit in history.EARLIER_RELEASES],
           packages=["releases"]),

@@ -44,7 +44,7 @@ class Table(unittest.TestCase):
 
     def test_every_namespace_test_that_a_list_names_exists(self):
         named = {*suites.QUICK_NETNS, *suites.THREADED_NETNS, *suites.SANITIZED_NETNS,
-                 *suites.SCALABLE, *suites.MIXED, *suites.LARGE}
+                 *suites.SCALABLE, *suites.MIXED, *suites.LARGE, *suites.SCALE}
         self.assertEqual(named - {*namespaces.names(), *namespaces.case_names(named)}, set())
 
     def test_every_unit_test_that_a_list_names_exists(self):
