@@ -3,14 +3,18 @@
 """A container that moves to another host with its MAC address, and sends nothing, as Docker's do.
 Every pod has talked to it, so all hosts and their bridges have learned the old place. Also a
 virtual router's MAC address, which moves between containers that stay."""
+import json
 import re
 import select
 import socket
 import time
 
-from harness import check, main, netns, ping, pod_address, running, state, status, wait_for, weave
+from harness import (PREFIX, check, main, netns, ping, pod_address, running, state, status,
+                     wait_for, weave)
 from mac_lab import ADDRESS, MAC, VIRTUAL_ADDRESS, silent_container, virtual_router
 from netlab import duplicate
+from netlab import pod as cni
+from netlab.lab import Settings
 
 PODS = ("p1", "p2", "p3")
 NESTED_MAC = "02:00:00:00:00:96"
@@ -94,6 +98,25 @@ def anti_spoofing():
               ping("p3", pod_address("p1"), 20) == 100)
 
 
+def mac_set_after_attach():
+    """The CNI plugin `tuning` sets it like this. Without IPv6, the container then sends nothing."""
+    config = json.dumps({**json.loads(cni.CONFIG), "antiSpoofing": False})
+    with running("--hosts", "3", "--password", "x"):
+        wait_for("pods talk", 10, lambda: reached("p3", pod_address("p1")))
+        for number, host in enumerate(("h1", "h2", "h1", "h2")):
+            ns, container = f"{PREFIX}tuned{number}", cni.container_id("tuned")
+            netns.add(ns)
+            try:
+                netns.sysctl(ns, net__ipv6__conf__default__disable_ipv6=1)
+                cni.call(state().host(host), Settings().bin, "ADD", container, ns, config=config)
+                netns.ip(ns, f"link set eth0 address {MAC}", f"addr add {ADDRESS}/12 dev eth0")
+                wait_for(f"A pod reaches the container on {host}.", 3, lambda: reached("p3"))
+                time.sleep(1)
+                cni.call(state().host(host), Settings().bin, "DEL", container, ns, config=config)
+            finally:
+                netns.delete(ns)
+
+
 def is_announced_after_leaving(lifetime):
     def listen():
         return socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))  # ETH_P_ALL
@@ -115,4 +138,4 @@ def short_lived():
         check("a container that has left is not announced", late <= 1, f"{late} of 8 were")
 
 
-main(swift, sleeve, fastdp, anti_spoofing, short_lived)
+main(swift, sleeve, fastdp, anti_spoofing, mac_set_after_attach, short_lived)

@@ -20,7 +20,12 @@ namespace weft::daemon {
 namespace {
 
 namespace net = linux_net;
-using MacsByPort = std::map<net::IfIndex, MacAddr>;
+
+struct PortMac {
+  MacAddr mac;
+  bool is_fixed = false;  // by the anti-spoofing rules of the CNI plugin
+};
+using MacsByPort = std::map<net::IfIndex, PortMac>;
 
 constexpr Duration kClaimInterval = std::chrono::seconds(10);
 // Two hosts with the same address take it from each other in turn, each within an interval.
@@ -34,7 +39,7 @@ Result<MacsByPort> macs_behind(net::Netlink& nl, const std::vector<net::Link>& p
   MacsByPort macs;
   for (const net::Link& port : ports) {
     if (!port.peer_is_elsewhere || !port.running) continue;
-    if (const auto inside = net::find_peer_link(nl, port)) macs[port.index] = inside->mac;
+    if (const auto inside = net::find_peer_link(nl, port)) macs[port.index] = {inside->mac};
   }
   if (macs.empty()) return macs;
   auto nft = net::Nft::open();
@@ -43,7 +48,8 @@ Result<MacsByPort> macs_behind(net::Netlink& nl, const std::vector<net::Link>& p
   if (!guards) return guards.error();
   for (const net::Link& port : ports) {
     const net::PodGuard* guard = guards->find(port.name);
-    if (guard != nullptr && macs.contains(port.index)) macs[port.index] = guard->mac;
+    if (guard != nullptr && macs.contains(port.index))
+      macs[port.index] = {.mac = guard->mac, .is_fixed = net::is_pod_end(port)};
   }
   return macs;
 }
@@ -111,19 +117,21 @@ Result<void> ContainerMacs::read_ports() {
   if (!ports) return ports.error();
   auto macs = macs_behind(*nl, *ports);
   if (!macs) return macs.error();
-  for (const auto& [port, mac] : *macs)
-    present_.push_back(mac);
+  for (const auto& [port, behind] : *macs)
+    present_.push_back(behind.mac);
   // A container that has left since the last look may already run on another host.
   std::erase_if(unannounced_,
                 [this](MacAddr mac) { return std::ranges::count(present_, mac) == 0; });
   unannounced_.merge(std::exchange(nested_unannounced_, {}));
   announce(*nl, *bridge, *ports);
   nested_ = nested_macs(*nl, *ports, suspected_);
-  for (const net::Link& port : *ports) {
-    // A restart of weaver moves no container.
-    if (!known_ || known_->contains(port.index) || !macs->contains(port.index)) continue;
-    // attach_pod() has announced it. If that frame met another host's entry, claim() repeats it.
-    if (!net::is_pod_end(port)) unannounced_.insert(macs->at(port.index));
+  for (const auto& [port, behind] : *macs) {
+    // A restart of weaver moves no container. The plugin has announced a fixed address, and if that
+    // frame met another host's entry, claim() repeats it.
+    if (!known_ || behind.is_fixed) continue;
+    const auto before = known_->find(port);
+    if (before == known_->end() || before->second.mac != behind.mac)
+      unannounced_.insert(behind.mac);
   }
   known_ = std::move(*macs);
   return {};
