@@ -31,14 +31,15 @@ void Dataplane::run_check(TimePoint now, Link& link, Output& out) {
     return fail(link, silence_text(link), out);
   }
   report_silence(link, out);
+  // Sleeve's tests send 60 kB, which a stalled host is spared on its idle links.
+  const bool needs_sleeve = now < link.busy_until || link.check->lasts();
   const auto ping_tcp = [&](Link& which) {
     if (which.tcp) with_tcp(which, out, [](auto& tunnel, auto& effects) { tunnel.ping(effects); });
   };
   if (link.on_tcp() || link.silent_since) ping_tcp(link);
   if (!link.on_tcp()) {
     with_sleeve(link, out, [&](auto& tunnel, auto& effects) {
-      // The fragmentation test has 60 kB, so it waits until there are frames to carry.
-      if (now < link.busy_until) tunnel.on_needed(now, effects);
+      if (needs_sleeve) tunnel.on_needed(now, effects);
       tunnel.probe(effects);
     });
   }

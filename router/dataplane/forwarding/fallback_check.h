@@ -4,6 +4,7 @@
 // It counts probes, not time, so that a stall of this host is not blamed on the other.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 
 #include "base/time_point.h"
@@ -16,11 +17,12 @@ class FallbackCheck {
   static constexpr std::chrono::seconds kInterval{1};
   static constexpr std::chrono::milliseconds kIntervalUnanswered{250};
   static constexpr int kProbesMax = 12;
+  static constexpr int kAnswersToLast = 3;
 
   // The better overlay has just waited in vain, so the link is silent until sleeve is answered.
-  static FallbackCheck after_loss(TimePoint now) { return {now, kProbesMax}; }
+  static FallbackCheck after_loss(TimePoint now) { return {now, kProbesMax, 0}; }
   // Sleeve has just been answered, and a better overlay is not up yet.
-  static FallbackCheck at_start(TimePoint now) { return {now + kInterval, 0}; }
+  static FallbackCheck at_start(TimePoint now) { return {now + kInterval, 0, kAnswersToLast}; }
 
   // When the next probe is to be sent.
   TimePoint next_deadline() const { return next_; }
@@ -31,19 +33,26 @@ class FallbackCheck {
     if (!silent()) ++unanswered_;
   }
   void on_answer(TimePoint now) {
-    if (unanswered_ != 0) next_ = now + kInterval;
+    if (unanswered_ != 0) {
+      next_ = now + kInterval;
+      answers_ = std::min(answers_ + 1, kAnswersToLast);
+    }
     unanswered_ = 0;
     blamed_ = 0;
   }
 
   bool silent() const { return unanswered_ >= kProbesMax; }
+  // The fallback works, and the better overlay has not returned with it, as it does after a stall.
+  bool lasts() const { return answers_ == kAnswersToLast; }
   bool given_up() const { return blamed_ > kProbesMax; }
 
  private:
-  FallbackCheck(TimePoint next, int unanswered) : next_(next), unanswered_(unanswered) {}
+  FallbackCheck(TimePoint next, int unanswered, int answers)
+      : next_(next), unanswered_(unanswered), answers_(answers) {}
 
   TimePoint next_;
   int unanswered_;
+  int answers_;
   int blamed_ = 0;  // probes in a row that were sent while silent, with a verdict other than keep
 };
 

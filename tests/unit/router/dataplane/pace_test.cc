@@ -150,7 +150,7 @@ TEST_CASE("pace: overload: timeouts grow with the delay of timers, up to eightfo
   CHECK(health.stretch(now + 3500ms) == 1);
 }
 
-TEST_CASE("pace: sleeve: the 60 kB fragmentation test waits until frames need sleeve") {
+TEST_CASE("pace: sleeve: the 60 kB fragmentation test waits until sleeve is needed") {
   Star star;
   const auto tests = [&] {
     return std::ranges::count_if(star.world.recorded,
@@ -167,4 +167,17 @@ TEST_CASE("pace: sleeve: the 60 kB fragmentation test waits until frames need sl
   star.cut(kResting);
   star.world.run_for(5s);
   CHECK(tests() == before + 4);  // that datagram again, and the test
+}
+
+TEST_CASE("pace: sleeve: an idle link that stays on sleeve tests its path without any traffic") {
+  Star star;
+  star.world.recorded.clear();
+  // Only sleeve's datagrams begin with their sender's name.
+  star.world.keep = [&](ByteView datagram) {
+    const PeerName sender = PeerName::from_u48(load_u64(datagram) >> 16U);
+    return sender == star.world.host(0).name || sender == star.world.host(kWatched).name;
+  };
+  star.world.run_for(8s);
+  CHECK(std::ranges::any_of(star.world.recorded,
+                            [](const Bytes& datagram) { return datagram.size() > 59'000; }));
 }
