@@ -185,6 +185,12 @@ void Node::end_call_back(const PeerLink& link) {
 // other way is known. If the link was a duplicate, the surviving one takes its place instead.
 void Node::remove_from_table(const PeerLink& link, LinkEnd end) {
   const PeerName peer = link.theirs->name;
+  // A clone has yielded. Its original need not connect to this host again to end the collision.
+  if (link.theirs->moved && collision_ && collision_->name == peer) {
+    for (const auto& [address, nickname] : collision_->hosts)
+      failed_inbound_.forget(address, peer, nickname);
+    collision_.reset();
+  }
   trust_.on_neighbour_gone(peer);
   exchange_.on_neighbour_gone(now_, peer);
   out_->emplace_back(LinkGone{.link = link.id, .peer = peer});

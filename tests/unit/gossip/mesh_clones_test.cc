@@ -33,6 +33,20 @@ TEST_CASE("clones: a clone that came first yields when its original returns") {
   CHECK_FALSE(mesh.has_collision(2));
 }
 
+TEST_CASE("clones: a neighbor's collision ends with the clone, even if the original stays away") {
+  Clones mesh;
+  mesh.boot(3, copy_on(changed));
+  mesh.run_for(5min);
+  mesh.boot(2, copy_on(unchanged));
+  REQUIRE(mesh.run_until([&] { return mesh.node(3).yielded(); }, 1s));
+  REQUIRE_FALSE(mesh.linked(2, 1));
+  mesh.kill(2);
+  mesh.run_for(1s);
+  CHECK_FALSE(mesh.has_collision(1));
+  for (const LinkStatus& link : mesh.node(1).status(mesh.now()).links)
+    CHECK(link.cause != LinkCause::name_collision);
+}
+
 TEST_CASE("clones: several clones of a connected host yield, and stay out when it stops") {
   Clones mesh;
   mesh.boot(2, copy_on(unchanged));
