@@ -6,6 +6,7 @@ import json
 import os
 import re
 import time
+import urllib.error
 
 from harness import (SPACE, SYSTEM, WEB_PORT, all_ready, all_web_pods, api, apply, check, cluster,
                      ensure_installed, fetch, kubectl, main, own_cluster, rolled_out, service,
@@ -134,7 +135,11 @@ def test_a_new_cluster_has_no_link_to_the_old_one():
     wait_for("a reset node starts a new cluster with the same range", SECONDS, is_ready)
     time.sleep(10)
     check("it never connects to the old nodes, which still run", is_ready() and not linked, linked)
-    check("it does not reach their pods", not reaches(first.ns, old))
+    try:
+        check("it does not reach their pods", not reaches(first.ns, old))
+    except urllib.error.HTTPError as error:  # CoreDNS's health page is on the same port.
+        own = [pod["status"].get("podIP") for pod in api().pods(SYSTEM, "k8s-app=kube-dns")]
+        check("the old pod's address leads to the new cluster's CoreDNS", old in own, error)
     wait_for("it is healthy without them", 30, lambda: weave("k1", "status", "--check"))
     reset("k2", "k3")
     join("k2", "k3")
