@@ -26,7 +26,7 @@ constexpr Duration kAllocationTimeout = std::chrono::minutes(5);
 // After which somebody who sees nothing happen is told what is awaited.
 constexpr Duration kPatience = std::chrono::seconds(2);
 constexpr Duration kReportTimeout = std::chrono::seconds(5);
-// The whole report is the largest answer. With every table full, it has about 300 MB.
+// The whole report is the largest answer. It has about 400 bytes for each DNS entry.
 constexpr std::uint64_t kAnswerBytesMax = std::uint64_t{1} << 30U;
 
 // The kernel then drops new connections, even over loopback, so the daemon cannot say it.

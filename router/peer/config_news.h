@@ -145,10 +145,10 @@ class ConfigNews final : public Replica {
   Held* believe(Held held);
   Held* keep_waiting(Held held);
   bool has_room(PeerName name, std::size_t size) const;
-  // All changes of reports_ go through these two, so that the size and the revisions follow.
+  // All changes of reports_ go through these three, so that the size and the revisions follow.
   Held& put_report(Held held);
-  void review_report(TimePoint now, PeerName host, Effects& out);
   bool erase_reports(const std::function<bool(const Held&)>& goes);
+  void review_report(TimePoint now, PeerName host, Effects& out);
   void count_changes(const trust::ReportFields& before, const trust::ReportFields& after);
   void promote_early_reports(Effects& out);
   std::optional<Bytes> state_without(const std::set<PeerName>& hosts) const;

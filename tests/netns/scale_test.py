@@ -4,10 +4,14 @@
 counts and bytes, because elapsed times on a saturated machine say more about the machine."""
 import json
 import os
+import socket
 import subprocess
 import sys
+import time
 
-from harness import ROOT, alone, check, main, require
+from harness import (ROOT, alone, check, main, netns, pods_talk, require, running, state, status,
+                     wait_for)
+from benchmark.scale import synthetic  # by the path that harness has set
 
 
 def bench(*arguments):
@@ -46,10 +50,46 @@ def simulated_standalone():
     check_bounds(figures, start_kb=1100, start_route_changes=65, start_signatures=3000)
 
 
+def full_mac_table():
+    """Frames from 120,000 MAC addresses, as many as 1,090 hosts with 110 containers have."""
+    with running("--hosts", "2", "--password", "x"):
+        host = state().host("h1").ns
+        netns.ip(host, "link add many up master weave type veth peer name source",
+                 "link set source up")
+        check("At first, there is no such advice.", "MAC addresses" not in status("h2"))
+        with netns.inside(host, lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW)) as wire:
+            def fill():
+                for number in range(120_000):
+                    wire.sendto(b"\xff" * 6 + b"\x06\0" + number.to_bytes(4, "big") + b"\x88\xb5"
+                                + bytes(46), ("source", 0))
+                    if number % 100 == 0:
+                        time.sleep(0.01)
+                return "limit of 114688 MAC addresses" in status("h2")
+            wait_for("The status names the limit.", 120, fill)
+        check("Containers still reach each other.", pods_talk("p1", "p2", tries=5))
+
+
+def many_pod_announcements():
+    netns.sh(f"{ROOT}/scripts/build", synthetic.TARGET)
+    mesh = synthetic.SyntheticMesh(state().settings, 100, 0, 60, 1)
+    try:
+        mesh.launch(f"{ROOT}/build/release/{synthetic.TARGET}", [])
+        list(synthetic.start(mesh))
+        mesh.cause("p" * 4000, 0.002)
+        time.sleep(3)
+        check("4,000 new pods cause no advice.", "announced pods" not in mesh.request("/status"))
+        mesh.cause("p" * 200, 0.002)
+        wait_for("With 4,200, the status names the limit.", 10,
+                 lambda: "limit of 4096 announced pods" in mesh.request("/status"))
+    finally:
+        mesh.destroy(None)
+
+
 @alone
 def real_daemons():
     figures = bench("--hosts=130", "--phases=idle,add,arp", "--window=10", "--patience=600")
     check_bounds(figures, links=32, idle_packets_per_s=35, rss_mb=32, arp_packets=3)
 
 
-main(cluster_node, large_report, simulated_cluster, simulated_standalone, real_daemons)
+main(cluster_node, large_report, simulated_cluster, simulated_standalone, full_mac_table,
+     many_pod_announcements, real_daemons)

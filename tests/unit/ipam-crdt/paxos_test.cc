@@ -74,3 +74,22 @@ TEST_CASE("paxos: nodes: no more are remembered than a mesh can have") {
   one.update(flood);
   CHECK(one.state().size() == Paxos::kNodesMax);
 }
+
+TEST_CASE("paxos: about 1,340 nodes that all know one another can agree, and no more") {
+  const auto agree = [](std::uint64_t count) {
+    Paxos leader(node(1));
+    leader.set_quorum(count / 2 + 1);
+    leader.propose();
+    // Each of the others promises, and then accepts, as soon as it hears of the leader's claims.
+    for (int round = 0; round < 2; ++round) {
+      PaxosState answers;
+      for (std::uint64_t n = 2; n <= count; ++n)
+        answers[node(n)] = leader.own_claims();
+      leader.update(answers);
+      leader.think();
+    }
+    return leader.consensus() != nullptr;
+  };
+  CHECK(agree(1340));
+  CHECK_FALSE(agree(1344));
+}
