@@ -15,6 +15,7 @@
 #include "router/cli/config_client.h"
 #include "router/host/linux/policy_tables.h"
 #include "router/io/http_client.h"
+#include "router/rules/answers.h"
 
 namespace weft::cli {
 
@@ -95,6 +96,7 @@ bool has_no_policies(const Context& context) {
 
 ExitCode test_policy(const Context& context, const PolicyWords& words) {
   if (has_no_policies(context)) {
+    if (const auto port = rules::one_port(words.port); !port) return context.fail(port.error());
     context.out << (context.json ? R"({"allowed":true,"enforced":false})"
                                  : "allowed: the mesh has no access rules")
                 << "\n";

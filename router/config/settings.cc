@@ -80,17 +80,6 @@ std::string example(const std::string& name, Kind kind) {
   return name + " = \"text\"";
 }
 
-std::optional<bool> truth(std::string word) {
-  for (char& c : word)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  for (const char* yes : {"true", "t", "yes", "y", "on", "enable", "+"})
-    if (word == yes) return true;
-  for (const char* no : {"false", "f", "no", "n", "off", "disable", "-"})
-    if (word == no) return false;
-  if (auto number = parse_u64(word)) return *number != 0;
-  return std::nullopt;
-}
-
 // Removes a quoted text from the start of `rest`; nothing if the quote is not closed. A backslash
 // escapes a quote, unless only that quote can close the text; else it is an ordinary character.
 std::optional<std::string> take_quoted(std::string_view& rest) {
@@ -379,7 +368,7 @@ Result<void, Failure> Parser::settle(Setting& setting, Kind kind) {
     return Failure{setting.name + " has no value: write " + example(setting.name, kind)};
   }
   if (kind != Kind::flag) return {};
-  const auto yes = truth(value);
+  const auto yes = parse_truth(value);
   if (!yes) return Failure{setting.name + " must be true or false, not " + shown(value)};
   value = *yes ? "true" : "false";
   return {};
@@ -420,6 +409,17 @@ void Parser::add(Setting setting, Kind kind) {
 }
 
 }  // namespace
+
+std::optional<bool> parse_truth(std::string word) {
+  for (char& c : word)
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  for (const char* yes : {"true", "t", "yes", "y", "on", "enable", "+"})
+    if (word == yes) return true;
+  for (const char* no : {"false", "f", "no", "n", "off", "disable", "-"})
+    if (word == no) return false;
+  if (auto number = parse_u64(word)) return *number != 0;
+  return std::nullopt;
+}
 
 Result<Settings, Failure> parse_settings(std::string_view text, const Vocabulary& vocabulary) {
   if (text.find('\0') != std::string_view::npos) {

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,6 +16,9 @@
 namespace weft::config {
 
 inline constexpr std::size_t kSettingsFileMax = 1024 * 1024;
+
+// Reads yes, no, on, off, a number and the like.
+std::optional<bool> parse_truth(std::string word);
 
 // The type of an option, which decides how its unquoted value is read.
 enum class Kind {

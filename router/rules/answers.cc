@@ -149,15 +149,6 @@ bool leaves_by_own_host(const RuleSet& rules, const Directory& directory, const 
          std::ranges::count(route->gateways, attempt.from.host) != 0;
 }
 
-Result<Ports, Failure> one_port(const std::string& text) {
-  const auto ports = parse_ports(text);
-  if (ports && ports->size() == 1) {
-    const Ports& one = ports->front();
-    if (one.protocol == Protocol::icmp || one.first == one.last) return one;
-  }
-  return Failure{"specify the traffic as tcp/80, udp/53, sctp/9003 or icmp"};
-}
-
 // Pairs of one family. A container that is among both ends is not paired with itself, unless it is
 // the only one.
 std::vector<std::pair<const End*, const End*>> pairs_of(const std::vector<End>& sources,
@@ -174,6 +165,15 @@ std::vector<std::pair<const End*, const End*>> pairs_of(const std::vector<End>& 
 }
 
 }  // namespace
+
+Result<Ports, Failure> one_port(const std::string& text) {
+  const auto ports = parse_ports(text);
+  if (ports && ports->size() == 1) {
+    const Ports& one = ports->front();
+    if (one.protocol == Protocol::icmp || one.first == one.last) return one;
+  }
+  return Failure{"specify the traffic as tcp/80, udp/53, sctp/9003 or icmp"};
+}
 
 Result<Answer, Failure> test_connection(const RuleSet& rules, const Directory& directory,
                                         const Question& question) {

@@ -21,6 +21,9 @@ struct Answer {
   std::string reason;
 };
 
+// Parses Question::port.
+Result<Ports, Failure> one_port(const std::string& text);
+
 // A name that no container has now stands for one that will, on some other host.
 Result<Answer, Failure> test_connection(const RuleSet& rules, const Directory& directory,
                                         const Question& question);

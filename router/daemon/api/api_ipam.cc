@@ -196,7 +196,9 @@ void take_over(const ApiCall& call) {
     if (const auto* refused = std::get_if<ipam::effect::Refused>(&outcome)) {
       // Nothing that one may insist on.
       if (refused->ambiguous || refused->unstored) return error_reply(400, refused->reason);
-      return error_reply(409, refused->reason + "; stop it first, or insist with force=true");
+      const bool is_alive = refused->reason.find(" is alive") != std::string::npos;
+      return error_reply(409, refused->reason + (is_alive ? "; stop it first" : "") +
+                                  ", or insist with force=true");
     }
     control.on_host_removed(name);
     const auto* taken = std::get_if<ipam::effect::TakenOver>(&outcome);

@@ -13,6 +13,7 @@
 #include "base/http/http_text.h"
 #include "base/text.h"
 #include "gossip/target.h"
+#include "router/config/settings.h"
 #include "router/dataplane/swift/udp_group.h"
 #include "router/io/stream_address.h"
 
@@ -95,6 +96,16 @@ CLI::Option* add_choice(CLI::App& app, const std::string& name, const std::strin
   return add(app, name, help, take)->type_name("CHOICE")->default_str(std::string(chosen->first));
 }
 
+void add_truth(CLI::App& app, const std::string& name, const std::string& help, bool& into) {
+  const auto take = [&into](const std::string& text) -> Result<void, Failure> {
+    const auto value = config::parse_truth(text);
+    if (!value) return Failure{in_quotes(text) + " is not one of yes, no, true, false"};
+    into = *value;
+    return {};
+  };
+  add(app, name, help, take)->type_name("CHOICE")->default_str(into ? "yes" : "no");
+}
+
 // A list of words between commas; `take_word` takes each. An empty text is an empty list.
 CLI::Option* add_list(CLI::App& app, const std::string& name, const std::string& help,
                       const std::function<void()>& clear, const Take& take_word) {
@@ -153,7 +164,9 @@ Result<void, Failure> take_forward_from(const std::string& text,
     if (trim(word) == "any") {
       sources.insert(sources.end(), {IpNet::all(Family::ipv4), IpNet::all(Family::ipv6)});
     } else if (const auto done = take_trusted(std::string(trim(word)), sources); !done) {
-      return Failure{done.error().text + "; give a list of CIDRs and 'any', or only 'none'"};
+      return Failure{done.error().text +
+                     "; give a list of CIDRs and 'any', or only 'none'. "
+                     "Repeated lines add up to one list"};
     }
   }
   return {};
@@ -314,12 +327,9 @@ void declare_host(CLI::App& app, Options& options) {
                "Leave the removal of Weave's NetworkPolicy rules to weave-npc");
 }
 
-constexpr std::array kAnswers{Choice<bool>{"yes", true}, Choice<bool>{"no", false},
-                              Choice<bool>{"true", true}, Choice<bool>{"false", false}};
-
 void declare_routes(CLI::App& app, Options& options) {
-  add_choice(app, "--accept-routes", "Whether to use the mesh's subnet routes: yes or no",
-             options.accept_routes, kAnswers);
+  add_truth(app, "--accept-routes", "Whether to use the mesh's subnet routes: yes or no",
+            options.accept_routes);
   add_list(
       app, "--no-masquerade", "Comma-separated CIDRs of destinations that are not masqueraded",
       [&options] { options.no_masquerade.clear(); },
@@ -419,8 +429,8 @@ void declare_packets(CLI::App& app, Options& options, GivenTexts& given) {
       [&options](const std::string& word) { return take_overlay(word, options.overlays); })
       ->default_str(join(options.overlays, ","));
   app.add_flag("--no-fastdp", options.no_fastdp, "Disable fastdp, the kernel data path");
-  add_choice(app, "--self-test", "Whether to test this host's bridge and firewall: yes or no",
-             options.self_test, kAnswers);
+  add_truth(app, "--self-test", "Whether to test this host's bridge and firewall: yes or no",
+            options.self_test);
   app.add_flag("--no-big-tcp", options.no_big_tcp, "Pass no packets over 64 KiB to containers");
   add_list(
       app, "--ciphers", "Allowed swift ciphers: aes-256-gcm, chacha20-poly1305 (default: both)",
