@@ -45,7 +45,8 @@ HostTable::HostTable(PeerName self, TimePoint now, WallOffset wall,
                                      .version = row.version,
                                      .missed_since = now,
                                      .listed = row.listed,
-                                     .owner = row.owner};
+                                     .owner = row.owner,
+                                     .mesh_addresses = row.mesh_addresses};
     if (row.last_seen != 0) host.last_seen = from_unix(row.last_seen, now, wall);
   }
 }
@@ -136,6 +137,7 @@ void HostTable::take_report(TimePoint now, const MeshView& view, Host& host) {
   if (report != view.reports.end()) {
     host.health = report->second.health;
     set(host.version, host.health->version);
+    set(host.mesh_addresses, host.health->addresses);
   }
   const bool current = online && report != view.reports.end() && report->second.current;
   const bool awaited = online && !current && !host.version.empty();
@@ -143,6 +145,7 @@ void HostTable::take_report(TimePoint now, const MeshView& view, Host& host) {
   if (host.back_since && now >= *host.back_since + kReportAwaited) {
     host.health = nullptr;
     set(host.version, std::string());
+    set(host.mesh_addresses, {});
   }
   if (current || !host.health) {
     host.stale_since.reset();
@@ -229,7 +232,8 @@ std::vector<StoredHost> HostTable::stored(WallOffset wall) const {
                    .version = host.version,
                    .last_seen = host.last_seen ? wall.unix_seconds(*host.last_seen) : 0,
                    .listed = host.listed,
-                   .owner = host.owner});
+                   .owner = host.owner,
+                   .mesh_addresses = host.mesh_addresses});
   }
   for (const auto& [name, departure] : departures_) {
     out.push_back({.name = name,

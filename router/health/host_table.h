@@ -44,8 +44,9 @@ struct Host {
   std::optional<TimePoint> back_since{};       // it is online again, and has not reported yet
   std::optional<TimePoint> owned_at{};         // when it last owned addresses
   Tags tags{};
-  std::optional<Duration> lease{};  // of an ephemeral host
-  bool replaceable = false;         // by `weave invite --replace`
+  std::optional<Duration> lease{};       // of an ephemeral host
+  bool replaceable = false;              // by `weave invite --replace`
+  std::vector<IpAddr> mesh_addresses{};  // the last known
 
   // Whether its absence is a failure. Weave and older versions of Weft do not say that they leave,
   // so only their addresses and the member list show it.
@@ -60,6 +61,7 @@ struct StoredHost {
   std::int64_t departed = 0;
   bool listed = false, owner = false;
   bool announced = false;  // this host's report carries the departure
+  std::vector<IpAddr> mesh_addresses{};
   friend bool operator==(const StoredHost&, const StoredHost&) = default;
 };
 

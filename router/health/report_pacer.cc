@@ -46,10 +46,11 @@ bool has_more(const HostHealth& one, const HostHealth& other) {
 }
 
 // How many reports the bucket must hold. Good news leaves one for the next problem, so a host that
-// flaps is shown as degraded. A new text or container count leaves room for both.
+// flaps is shown as degraded. A new text or container count leaves room for both. Addresses
+// are not such a detail, because the host's DNS name waits for them.
 int reports_needed(const HostHealth& health, const HostHealth& sent) {
   if (has_more(health, sent)) return health.has_problem() ? 1 : 2;
-  return has_more(sent, health) ? 2 : kReportsForDetails;
+  return has_more(sent, health) || health.addresses != sent.addresses ? 2 : kReportsForDetails;
 }
 
 }  // namespace

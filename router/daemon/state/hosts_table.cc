@@ -2,8 +2,46 @@
 #include "router/daemon/state/hosts_table.h"
 
 #include <algorithm>
+#include <map>
 
 namespace weft::daemon {
+namespace {
+
+// An older version keeps known_hosts current but not this table, so a row may be outdated. It then
+// holds only until that host reports.
+Result<> read_mesh_addresses(sqlite3* db, std::vector<health::StoredHost>& hosts) {
+  const auto exists = has_table(db, "host_addresses");
+  if (!exists) return exists.error();
+  if (!*exists) return {};
+  std::map<std::string, std::vector<IpAddr>> addresses;
+  Statement row(db, "SELECT name, address FROM host_addresses ORDER BY rowid");
+  while (row.step()) {
+    if (const auto address = IpAddr::parse(row.text(1))) addresses[row.text(0)].push_back(*address);
+  }
+  if (row.failed()) return row.error();
+  for (health::StoredHost& host : hosts)
+    host.mesh_addresses = addresses[host.name.text()];
+  return {};
+}
+
+bool put_mesh_addresses(sqlite3* db, const std::vector<health::StoredHost>& hosts) {
+  if (!run_all(db, {"CREATE TABLE IF NOT EXISTS host_addresses(name TEXT, address TEXT)",
+                    "DELETE FROM host_addresses"}))
+    return false;
+  Statement insert(db, "INSERT INTO host_addresses VALUES(?1, ?2)");
+  for (const health::StoredHost& host : hosts) {
+    const std::string name = host.name.text();
+    for (const IpAddr& address : host.mesh_addresses) {
+      const std::string text = address.text();
+      insert.reset();
+      insert.bind(1, name).bind(2, text).step();
+      if (insert.failed()) return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace
 
 Result<> read_hosts(sqlite3* db, StoredState& state) {
   Statement signer(db, "SELECT value FROM meta WHERE key = 'signed-with'");
@@ -32,7 +70,7 @@ Result<> read_hosts(sqlite3* db, StoredState& state) {
                            .announced = row.number(8) != 0});
   }
   if (row.failed()) return row.error();
-  return {};
+  return read_mesh_addresses(db, state.hosts);
 }
 
 bool put_hosts(sqlite3* db, const std::vector<health::StoredHost>& hosts) {
@@ -51,7 +89,7 @@ bool put_hosts(sqlite3* db, const std::vector<health::StoredHost>& hosts) {
     insert.bind(8, std::int64_t{host.owner}).bind(9, std::int64_t{host.announced}).step();
     return !insert.failed();
   };
-  return std::ranges::all_of(hosts, put);
+  return std::ranges::all_of(hosts, put) && put_mesh_addresses(db, hosts);
 }
 
 }  // namespace weft::daemon

@@ -32,6 +32,7 @@ struct Exposed {
 struct NameServerSwitch {
   bool on = false;
   bool for_host = false;
+  bool named = false;  // see DnsOptions
   friend bool operator==(const NameServerSwitch&, const NameServerSwitch&) = default;
 };
 

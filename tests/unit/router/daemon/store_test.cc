@@ -109,7 +109,16 @@ TEST_CASE("store: known hosts and the admin key that was used here are read agai
   const std::string path = dir.path + "/weft.db";
   const std::vector<health::StoredHost> hosts{
       {.name = PeerName::from_u48(2), .departed = 9, .announced = true},
-      {PeerName::from_u48(4), "it's \"h4\"", "192.0.2.4", "1.0", 8, 0, true, true}};
+      {PeerName::from_u48(4),
+       "it's \"h4\"",
+       "192.0.2.4",
+       "1.0",
+       8,
+       0,
+       true,
+       true,
+       false,
+       {Ipv4Addr{0x0a280000}, Ipv4Addr{0x0a200001}}}};
   crypto::HostKey admin;
   admin.bytes.back() = Byte{7};
   {
@@ -399,7 +408,7 @@ TEST_CASE("store: names: those that live are there again, with the switch and wh
     db.tombstone = 1'700'000'000;
     REQUIRE(store->commit({peer::StoreName{db, ""}}).has_value());
     REQUIRE(store->set_name_server({.on = true, .for_host = true}).has_value());
-    REQUIRE(store->set_name_server({.on = true, .for_host = false}).has_value());
+    REQUIRE(store->set_name_server({.on = true, .for_host = false, .named = true}).has_value());
     REQUIRE(store->set_attached({"c1", "c2"}).has_value());
     REQUIRE(store->set_attached({"c1"}).has_value());
     CHECK_FALSE(store->load()->docker.block);
@@ -408,7 +417,7 @@ TEST_CASE("store: names: those that live are there again, with the switch and wh
   }
   const StoredState state = opened(path)->load().value();
   CHECK(state.names == std::vector<peer::StoreName>{{web, "c1"}});
-  CHECK(state.name_server == NameServerSwitch{.on = true, .for_host = false});
+  CHECK(state.name_server == NameServerSwitch{.on = true, .for_host = false, .named = true});
   CHECK(state.attached == std::set<std::string>{"c1"});
   CHECK(state.docker == DockerSetup{.block = Cidr::parse("10.40.1.0/24"), .servers = "a b"});
   auto store = opened(path);
