@@ -51,8 +51,9 @@ void Listener::on_datagrams(std::span<const io::ReceivedDatagram> batch) {
   places_.clear();
   for (const io::ReceivedDatagram& question : batch) {
     const std::size_t begin = answers_.size();
-    const Asker asker{.address = question.from.ip, .kind = classify(question.from.ip)};
-    switch (parts_.zone.respond(question.bytes, false, answers_, asker.kind)) {
+    Asker asker{.address = question.from.ip, .kind = classify(question.from.ip)};
+    if (clients_ && asker.kind != dns::Client::stranger) asker.transport = Transport::local_udp;
+    switch (parts_.zone.respond(question.bytes, asker.transport, answers_, asker.kind)) {
       case Zone::Verdict::answered:
         ++counters_.local;
         places_.push_back({.to = question.from, .begin = begin, .end = answers_.size()});
@@ -83,7 +84,7 @@ void Listener::pass_on(const Asker& asker, ByteView message, std::function<void(
   // The mesh's answer in place of the other servers', or else `otherwise`.
   const auto instead = [&zone = parts_.zone, asker](ByteView question, Unanswered why,
                                                     dns::Rcode otherwise) {
-    auto answer = zone.respond_instead(question, asker.stream, asker.kind, why);
+    auto answer = zone.respond_instead(question, asker.transport, asker.kind, why);
     if (!answer) dns::write_refusal(question, otherwise, answer.emplace());
     return std::move(*answer);
   };
@@ -100,12 +101,16 @@ void Listener::pass_on(const Asker& asker, ByteView message, std::function<void(
     ++(answer ? living->counters_.forwarded : living->counters_.failed);
     if (!answer) return reply(instead(question, failure, dns::Rcode::server_failure));
     const auto ours = dns::rcode_of(*answer) == dns::Rcode::no_such_name
-                          ? living->parts_.zone.respond_instead(question, asker.stream, asker.kind,
-                                                                Unanswered::no_such_name)
+                          ? living->parts_.zone.respond_instead(
+                                question, asker.transport, asker.kind, Unanswered::no_such_name)
                           : std::nullopt;
     reply(ours ? *ours : *answer);
   };
-  if (!upstream.ask(asker.address, asker.stream, message, done)) done(std::nullopt);
+  const Haste haste = parts_.zone.asks_for_former_name(message, asker.kind, upstream.is_silent())
+                          ? Haste::hurried
+                          : Haste::patient;
+  if (!upstream.ask(asker.address, asker.transport == Transport::tcp, message, done, haste))
+    done(std::nullopt);
 }
 
 void Listener::on_connection(std::unique_ptr<io::TcpStream> stream) {
@@ -136,11 +141,13 @@ void Listener::on_bytes(const std::weak_ptr<Client>& from, ByteView bytes) {
   const auto reply = [from](ByteView answer) {
     if (const auto living = from.lock()) (void)living->stream->write(framed(answer));
   };
-  const Asker asker{.address = client->address, .kind = classify(client->address), .stream = true};
+  const Asker asker{
+      .address = client->address, .kind = classify(client->address), .transport = Transport::tcp};
   int count = 0;
   while (const auto message = client->reader.next()) {
     Bytes answer;
-    const Zone::Verdict verdict = parts_.zone.respond(*message, true, answer, asker.kind);
+    const Zone::Verdict verdict =
+        parts_.zone.respond(*message, asker.transport, answer, asker.kind);
     if (verdict == Zone::Verdict::answered) {
       ++counters_.local;
       reply(answer);

@@ -39,7 +39,7 @@ class Listener : public std::enable_shared_from_this<Listener> {
   struct Asker {
     IpAddr address;
     dns::Client kind = dns::Client::stranger;
-    bool stream = false;
+    Transport transport = Transport::udp;
   };
   dns::Client classify(const IpAddr& client) const;
   // Answers later by `reply`, or at once that nobody does.

@@ -17,21 +17,23 @@ Upstream::Upstream(Parts parts)
         carry_out(std::move(steps));
       }) {}
 
-bool Upstream::ask(IpAddr client, bool stream, ByteView message, Done done) {
+bool Upstream::ask(IpAddr client, bool stream, ByteView message, Done done, Haste haste) {
   if (message.size() > kQuerySizeMax) return false;
   Servers servers = parts_.servers();
   if (servers != servers_) {
     servers_ = servers;
     forwarding_.on_new_servers();
+    unanswered_ = 0;
   }
   dns::Forwarding::Steps steps;
-  const auto question =
-      forwarding_.on_question(parts_.loop.now(), client.last_32_bits(), servers.size(), steps);
+  const auto question = forwarding_.on_question(parts_.loop.now(), client.last_32_bits(),
+                                                servers.size(), steps, haste);
   if (!question) return false;
   Pending& pending = pending_[*question];
   pending.message = to_bytes(message);
   pending.client_id = load_u16(message);
   pending.stream = stream;
+  pending.haste = haste;
   pending.servers = std::move(servers);
   pending.done = std::move(done);
   store_u16(pending.message, static_cast<std::uint16_t>(parts_.rng.next()));
@@ -52,8 +54,11 @@ void Upstream::carry_out(dns::Forwarding::Steps steps) {
     const auto found = pending_.find(question);
     if (found == pending_.end()) continue;
     if (!server) {
-      ++unanswered_;
-      unanswered_at_ = parts_.loop.now();
+      // A hurried query says nothing about the servers.
+      if (found->second.haste == Haste::patient) {
+        ++unanswered_;
+        unanswered_at_ = parts_.loop.now();
+      }
       finish(question, std::nullopt);
     } else if (!ask_one({question, *server}, found->second)) {
       forwarding_.on_failure(parts_.loop.now(), question, *server, steps);

@@ -39,8 +39,9 @@ class Upstream {
   // `message` has a whole header. False: the client has too many queries waiting, the message is
   // too long, or there is no server, and `done` is never called. Else it is called once, maybe from
   // inside this call.
-  bool ask(IpAddr client, bool stream, ByteView message, Done done);
-  bool has_servers() const { return !parts_.servers().empty(); }
+  bool ask(IpAddr client, bool stream, ByteView message, Done done, Haste haste = Haste::patient);
+  Servers servers() const { return parts_.servers(); }
+  bool has_servers() const { return !servers().empty(); }
   // Whether the last few queries, one of them within a minute, have got no reply at all.
   bool is_silent() const;
   std::size_t open() const { return forwarding_.open(); }
@@ -54,6 +55,7 @@ class Upstream {
     Bytes message;  // with an id of our own
     std::uint16_t client_id = 0;
     bool stream = false;
+    Haste haste = Haste::patient;
     Servers servers;
     Done done;
     std::vector<std::unique_ptr<io::UdpQuestion>> datagrams;

@@ -141,10 +141,19 @@ NameNews::Heard NameNews::on_message(TimePoint now, PeerName from, ByteView mess
 }
 
 void NameNews::on_peer_gone(TimePoint now, PeerName peer) {
-  const std::size_t before = table_.living_count();
+  std::vector<std::string> names;
+  for (const dns::Entry& entry : table_.entries_of(peer)) {
+    if (entry.alive()) names.push_back(dns::lower_case(entry.name));
+  }
   table_.forget_but_linger(peer);
-  if (table_.living_count() != before) lingering_until_[peer] = now + kNamesLinger;
+  if (!names.empty()) lingering_until_[peer] = now + kNamesLinger;
+  departed_.remember(now, peer, std::move(names));
   if (skew_ && skew_->peer == peer) skew_.reset();
+}
+
+bool NameNews::had_recently(TimePoint now, const std::string& name) const {
+  return table_.has_entry(name) ||
+         !departed_.hosts_with(name, now - std::chrono::seconds(dns::kTombstoneSeconds)).empty();
 }
 
 void NameNews::retain(TimePoint now, PeerName peer) {

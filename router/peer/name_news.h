@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/time_point.h"
+#include "router/dns/core/departed_names.h"
 #include "router/dns/core/table.h"
 #include "router/peer/replica.h"
 #include "router/peer/store_op.h"
@@ -102,6 +103,9 @@ class NameNews {
   // Those of the table, and the retained ones.
   Entries entries() const { return table_.entries(retained_); }
   const dns::Table& table() const { return table_; }
+  const dns::DepartedNames& departed() const { return departed_; }
+  // Whether the mesh has had this name, in lowercase, within the lifetime of a tombstone.
+  bool had_recently(TimePoint now, const std::string& name) const;
   const std::optional<ClockSkew>& skew() const { return skew_; }
   void forget_skew() { skew_.reset(); }
 
@@ -115,6 +119,7 @@ class NameNews {
   PeerName self_;
   WallOffset wall_;
   dns::Table table_;
+  dns::DepartedNames departed_;
   std::map<Ipv4Addr, std::string> leased_;  // addresses of own names, and who holds them
   std::vector<std::pair<TimePoint, dns::Entry>> strangers_;  // until when they wait
   std::map<PeerName, TimePoint> lingering_until_;

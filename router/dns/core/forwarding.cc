@@ -6,7 +6,7 @@
 namespace weft::dns {
 
 std::optional<OpenQuestion> Forwarding::on_question(TimePoint now, Ipv4Addr client,
-                                                    std::size_t servers, Steps& out) {
+                                                    std::size_t servers, Steps& out, Haste haste) {
   const auto known = shares_.find(client);
   const Share none;
   const Share& share = known == shares_.end() ? none : known->second;
@@ -17,7 +17,9 @@ std::optional<OpenQuestion> Forwarding::on_question(TimePoint now, Ipv4Addr clie
   Query& query = queries_[question];
   query.client = client;
   query.servers = servers;
-  query.next = query.end = now + patience_;
+  query.haste = haste;
+  query.next = query.end =
+      now + (haste == Haste::hurried ? std::min(patience_, kHurriedPatience) : patience_);
   due_.emplace(query.next, question);
   shares_[client].queued.insert(question);
   start_queued(now, out);
@@ -50,9 +52,9 @@ void Forwarding::ask_next(TimePoint now, OpenQuestion question, Query& query, St
   const std::size_t server = query.asked++;
   out.push_back({.question = question, .server = server});
   const auto silent = silent_until_.find(server);
-  const Duration wait = silent != silent_until_.end() && now < silent->second
-                            ? kNextServerAfterSilent
-                            : kNextServerAfter;
+  const bool was_silent = silent != silent_until_.end() && now < silent->second;
+  const Duration wait =
+      was_silent || query.haste == Haste::hurried ? kNextServerAfterSilent : kNextServerAfter;
   due_.erase({query.next, question});
   query.next = query.asked == query.servers ? query.end : std::min(now + wait, query.end);
   due_.emplace(query.next, question);

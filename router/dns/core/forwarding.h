@@ -31,6 +31,10 @@ inline constexpr Duration kNextServerAfter = std::chrono::seconds(1);
 // one that knows the site's names, and may only have been slow.
 inline constexpr Duration kNextServerAfterSilent = std::chrono::milliseconds(100);
 inline constexpr Duration kSilenceRememberedFor = std::chrono::minutes(1);
+// The time for all servers, if the query is probably for a container that is gone.
+inline constexpr Duration kHurriedPatience = std::chrono::milliseconds(300);
+
+enum class Haste : std::uint8_t { patient, hurried };
 
 struct OpenQuestion {
   std::uint64_t value = 0;
@@ -50,7 +54,7 @@ class Forwarding {
   // A query for the first of `servers` servers, now or when there is a place for it. Nothing:
   // the queue is full, or there is no server.
   std::optional<OpenQuestion> on_question(TimePoint now, Ipv4Addr client, std::size_t servers,
-                                          Steps& out);
+                                          Steps& out, Haste haste = Haste::patient);
   // That server cannot be reached, or says that it cannot answer.
   void on_failure(TimePoint now, OpenQuestion question, std::size_t server, Steps& out);
   void on_answer(TimePoint now, OpenQuestion question, std::size_t server, Steps& out);
@@ -64,6 +68,7 @@ class Forwarding {
  private:
   struct Query {
     Ipv4Addr client;
+    Haste haste = Haste::patient;
     std::size_t servers = 0;
     std::size_t asked = 0;  // 0: it is in the queue
     std::set<std::size_t> failed;

@@ -20,10 +20,11 @@ inline constexpr std::size_t kMessageMax = 65'535;
 inline constexpr std::size_t kHeaderSize = 12;
 // Records that a query may bring along: EDNS and a signature are two.
 inline constexpr unsigned kRecordsMax = 16;
-// Without EDNS a client takes no more over UDP; and with it we send no datagram that is cut into
-// fragments (RFC 9715).
+// Without EDNS a client takes no more over UDP. With it, only local clients get datagrams that may
+// be cut into fragments (RFC 9715).
 inline constexpr std::size_t kPlainUdpMax = 512;
 inline constexpr std::size_t kUdpMax = 1232;
+inline constexpr std::size_t kLocalUdpMax = 65'507;
 
 // Numbers of the types that we know; a query may have any other.
 inline constexpr std::uint16_t kTypeA = 1, kTypeSoa = 6, kTypePtr = 12, kTypeAaaa = 28,

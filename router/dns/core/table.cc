@@ -32,6 +32,10 @@ Table::Key Table::key_of(const Entry& entry) {
           .address = entry.address};
 }
 
+Table::Key Table::first_key_of(const std::string& name) {
+  return {.name = name, .origin = {}, .container = {}, .address = {}};
+}
+
 Table::State Table::state_of(const Entry& entry) {
   const bool capitals = lower_case(entry.name) != entry.name;
   return {.as_written = capitals ? entry.name : "",
@@ -122,6 +126,23 @@ std::vector<Entry> Table::entries_of(PeerName origin) const {
   for (const auto at : index_of(origin))
     out.push_back(entry_of(at->first, at->second));
   return out;
+}
+
+std::vector<Entry> Table::entries_named(const std::string& name) const {
+  const Key first = first_key_of(name);
+  std::vector<Entry> out;
+  for (auto at = entries_.lower_bound(first); at != entries_.end() && at->first.name == name; ++at)
+    out.push_back(entry_of(at->first, at->second));
+  for (const auto& [origin, keys] : lingering_) {
+    for (auto at = keys.lower_bound(first); at != keys.end() && at->name == name; ++at)
+      out.push_back(entry_of(*at, {}));
+  }
+  return out;
+}
+
+bool Table::has_entry(const std::string& name) const {
+  const auto at = entries_.lower_bound(first_key_of(name));
+  return at != entries_.end() && at->first.name == name;
 }
 
 std::vector<Entry> Table::own_entries() const {

@@ -102,6 +102,10 @@ class Table {
   std::vector<Entry> entries(const std::set<PeerName>& lingering = {}) const;
   // Those of one host, with its tombstones.
   std::vector<Entry> entries_of(PeerName origin) const;
+  // Those of one name in lowercase, with tombstones and lingering ones.
+  std::vector<Entry> entries_named(const std::string& name) const;
+  // Whether a name in lowercase has an entry, even if only a tombstone.
+  bool has_entry(const std::string& name) const;
   // The living ones of this host.
   std::vector<Entry> own_entries() const;
   // Those for which this host has registered a name.
@@ -148,6 +152,7 @@ class Table {
   };
 
   static Key key_of(const Entry& entry);
+  static Key first_key_of(const std::string& name);
   static State state_of(const Entry& entry);
   static Entry entry_of(const Key& key, const State& state);
   static bool is_newer(const State& a, const State& b);

@@ -16,10 +16,11 @@ constexpr std::string_view kReverse6 = ".ip6.arpa.";
 // Docker also finds a container as NAME.NETWORK.
 constexpr std::string_view kNetworkSuffix = "weave.";
 
-std::size_t size_for(const Question& question, bool stream) {
-  if (stream) return kMessageMax;
-  return question.edns ? std::clamp<std::size_t>(question.edns->size, kPlainUdpMax, kUdpMax)
-                       : kPlainUdpMax;
+std::size_t size_for(const Question& question, Transport transport) {
+  if (transport == Transport::tcp) return kMessageMax;
+  if (!question.edns) return kPlainUdpMax;
+  return std::clamp<std::size_t>(question.edns->size, kPlainUdpMax,
+                                 transport == Transport::local_udp ? kLocalUdpMax : kUdpMax);
 }
 
 // "9.9.32.10.in-addr.arpa." is the query for the name of 10.32.9.9. IPv6 has a label for each
@@ -72,8 +73,11 @@ std::optional<Records> Zone::answer(const Question& question, Client client) con
   if (name == domain) return nothing(Rcode::ok, domain);
   if (is_below(name, domain)) {
     if (client == Client::searching_container) return nothing(Rcode::no_such_name, domain);
+    if (auto found = look_up_host(name, question.type, client)) return found;
     if (auto found = look_up(name, question.type, domain)) return found;
-    return nothing(names_.has_below(name) ? Rcode::ok : Rcode::no_such_name, domain);
+    const bool exists = names_.has_below(name) ||
+                        (name == std::string(kHostsZone) + domain && hosts().has_addresses());
+    return nothing(exists ? Rcode::ok : Rcode::no_such_name, domain);
   }
   // Engines' resolvers ask for "web" as it was typed, and some clients for nothing else.
   if (client != Client::mesh || !has_one_label(name)) return std::nullopt;
@@ -96,6 +100,11 @@ std::optional<Records> Zone::fallback(const Question& question, Client client,
   // A server that has failed may know the name.
   if (client != Client::mesh || why == Unanswered::failure) return std::nullopt;
   if (auto found = look_up(registered_name(name, config_.domain), question.type, ".")) return found;
+  if (is_below(name, kHostsZone)) {
+    const HostNames::Name* host = hosts().find(without_domain(name, kHostsZone));
+    if (host == nullptr || host->addresses.empty()) return std::nullopt;
+    return records_of(host->addresses, question.type, ".");
+  }
   if (!is_below(name, kNetworkSuffix)) return std::nullopt;
   const std::string container = without_domain(name, kNetworkSuffix);
   return look_up(registered_name(container, config_.domain), question.type, ".");
@@ -109,7 +118,33 @@ std::optional<Records> Zone::look_up(const std::string& name, std::uint16_t type
   for (const auto& [address, holders] : *addresses)
     if (is_allowed(name, address)) allowed.push_back(address);
   if (allowed.empty()) return std::nullopt;
-  auto found = shuffled(std::move(allowed), type == kTypeA ? Family::ipv4 : Family::ipv6);
+  return records_of(std::move(allowed), type, std::move(zone));
+}
+
+std::optional<Records> Zone::look_up_host(const std::string& name, std::uint16_t type,
+                                          Client client) const {
+  const std::string& domain = config_.domain;
+  const std::string relative = without_domain(name, domain) + ".";
+  // Only the host itself sees the mirror, because Docker copies its search list into containers.
+  const bool is_short = is_below(relative, kShortZone) && client == Client::host &&
+                        config_.is_named && config_.is_named();
+  if (!is_short && !is_below(relative, kHostsZone)) return std::nullopt;
+  const HostNames::Name* host =
+      hosts().find(without_domain(relative, is_short ? kShortZone : kHostsZone));
+  if (host != nullptr && !host->addresses.empty()) return records_of(host->addresses, type, domain);
+  // An entry in the search domain could capture any name of the host's LAN.
+  if (is_short || (host != nullptr && host->is_in_use)) return nothing(Rcode::no_such_name, domain);
+  return std::nullopt;
+}
+
+const HostNames& Zone::hosts() const {
+  static const HostNames kNone;
+  return config_.hosts ? config_.hosts() : kNone;
+}
+
+Records Zone::records_of(std::vector<IpAddr> addresses, std::uint16_t type,
+                         std::string zone) const {
+  auto found = shuffled(std::move(addresses), type == kTypeA ? Family::ipv4 : Family::ipv6);
   if ((type != kTypeA && type != kTypeAaaa) || found.empty()) {
     return nothing(Rcode::ok, std::move(zone));
   }
@@ -126,16 +161,22 @@ std::optional<Records> Zone::reverse(const Question& question) const {
   if (!address) return std::nullopt;
   const auto number = config_.mapping.number_of(*address);
   const bool in_range = config_.range && number && config_.range->contains(*number);
-  const std::string* name = names_.name_of(*address);
-  if (name != nullptr && !is_allowed(*name, *address)) name = nullptr;
-  if (name == nullptr && !in_range) return std::nullopt;
+  const std::string name = name_of(*address);
+  if (name.empty() && !in_range) return std::nullopt;
   const std::string zone =
       reverse_zone(in_range ? config_.mapping.in(address->family(), *config_.range)
                             : *IpNet::make(*address, address->is_ipv4() ? 24 : 120));
-  if (name == nullptr) return nothing(Rcode::no_such_name, zone);
+  if (name.empty()) return nothing(Rcode::no_such_name, zone);
   Records out = nothing(Rcode::ok, question.type == kTypePtr ? "" : zone);
-  if (question.type == kTypePtr) out.pointer = *name;
+  if (question.type == kTypePtr) out.pointer = name;
   return out;
+}
+
+std::string Zone::name_of(const IpAddr& address) const {
+  const std::string* name = names_.name_of(address);
+  if (name != nullptr && is_allowed(*name, address)) return *name;
+  const std::string* label = hosts().label_of(address);
+  return label == nullptr ? "" : *label + "." + std::string(kHostsZone) + config_.domain;
 }
 
 bool Zone::is_allowed(const std::string& name, const IpAddr& address) const {
@@ -149,7 +190,8 @@ std::vector<IpAddr> Zone::shuffled(std::vector<IpAddr> addresses, Family family)
   return addresses;
 }
 
-Zone::Verdict Zone::respond(ByteView message, bool stream, Bytes& out, Client client) const {
+Zone::Verdict Zone::respond(ByteView message, Transport transport, Bytes& out,
+                            Client client) const {
   const auto question = parse_question(message);
   if (!question) {
     const Errc why = question.error().code;
@@ -158,7 +200,7 @@ Zone::Verdict Zone::respond(ByteView message, bool stream, Bytes& out, Client cl
                   out);
     return Verdict::answered;
   }
-  const std::size_t size_max = size_for(*question, stream);
+  const std::size_t size_max = size_for(*question, transport);
   if (question->edns && question->edns->version != 0) {
     write_answer(*question, nothing(Rcode::bad_version, ""), size_max, out);
     return Verdict::answered;
@@ -169,14 +211,22 @@ Zone::Verdict Zone::respond(ByteView message, bool stream, Bytes& out, Client cl
   return Verdict::answered;
 }
 
-std::optional<Bytes> Zone::respond_instead(ByteView message, bool stream, Client client,
+std::optional<Bytes> Zone::respond_instead(ByteView message, Transport transport, Client client,
                                            Unanswered why) const {
   const auto question = parse_question(message);
   const auto records = question ? fallback(*question, client, why) : std::nullopt;
   if (!records) return std::nullopt;
   Bytes out;
-  write_answer(*question, *records, size_for(*question, stream), out);
+  write_answer(*question, *records, size_for(*question, transport), out);
   return out;
+}
+
+bool Zone::asks_for_former_name(ByteView message, Client client, bool is_upstream_silent) const {
+  if (client != Client::mesh || !config_.had_recently) return false;
+  const auto question = parse_question(message);
+  if (!question || (!has_one_label(question->name) && !is_upstream_silent)) return false;
+  const std::string& name = question->name;
+  return config_.had_recently(name.substr(0, name.find('.') + 1) + config_.domain);
 }
 
 }  // namespace weft::dns

@@ -31,6 +31,18 @@ TEST_CASE("forwarding: the next server is asked after a second, and the first ma
   CHECK_FALSE(all.next_deadline().has_value());
 }
 
+TEST_CASE("forwarding: a hurried query asks all three servers, and ends after 300 ms") {
+  Forwarding all(5s);
+  Forwarding::Steps steps;
+  REQUIRE(all.on_question(kStart, kClient, 3, steps, Haste::hurried).has_value());
+  all.on_deadline(kStart + 100ms, steps);
+  all.on_deadline(kStart + 200ms, steps);
+  CHECK(steps.back().server == 2);
+  CHECK(all.next_deadline() == kStart + 300ms);
+  all.on_deadline(kStart + 300ms, steps);
+  CHECK_FALSE(steps.back().server.has_value());
+}
+
 TEST_CASE("forwarding: without any answer the question is given up in time") {
   Forwarding all(5s);
   Forwarding::Steps steps;

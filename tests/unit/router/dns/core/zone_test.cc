@@ -135,16 +135,16 @@ TEST_CASE("zone: messages: what cannot be read is refused, and answers are not a
   const World world;
   Bytes out;
   const Bytes malformed = *from_hex("000101000002000000000000");
-  CHECK(world.zone.respond(malformed, false, out) == Zone::Verdict::answered);
+  CHECK(world.zone.respond(malformed, Transport::udp, out) == Zone::Verdict::answered);
   CHECK(rcode_of(out) == Rcode::malformed);
   out.clear();
-  CHECK(world.zone.respond(*from_hex("000181000001000000000000"), false, out) ==
+  CHECK(world.zone.respond(*from_hex("000181000001000000000000"), Transport::udp, out) ==
         Zone::Verdict::dropped);
-  CHECK(world.zone.respond(as_bytes("hello"), false, out) == Zone::Verdict::dropped);
+  CHECK(world.zone.respond(as_bytes("hello"), Transport::udp, out) == Zone::Verdict::dropped);
   CHECK(out.empty());
   // "web", A, with version 1 of EDNS.
   const Bytes newer = *from_hex("0001010000010000000000010377656200000100010000290200000100000000");
-  CHECK(world.zone.respond(newer, false, out) == Zone::Verdict::answered);
+  CHECK(world.zone.respond(newer, Transport::udp, out) == Zone::Verdict::answered);
   CHECK(to_hex(out).ends_with("00002904d0010000000000"));
 }
 
