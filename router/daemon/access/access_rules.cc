@@ -149,8 +149,16 @@ std::vector<std::string> AccessRules::unmatched_names() const {
         names.insert(party.name);
     }
   }
-  for (const auto& [name, holders] : rules_->file.owned_names)
-    names.insert(name);
+  const peer::NameNews* dns = parts_.peer.names();
+  for (const auto& [name, holders] : rules_->file.owned_names) {
+    // It may be a host's, by `weave expose -h`.
+    const std::string full = name + "." + parts_.options.dns.domain;
+    const auto* addresses = dns == nullptr ? nullptr : dns->table().living().addresses(full);
+    const auto is_confirmed = [&](const auto& one) {
+      return parts_.owned_names.allows(full, one.first);
+    };
+    if (addresses == nullptr || std::ranges::none_of(*addresses, is_confirmed)) names.insert(name);
+  }
   names.erase("");
   for (const auto& [name, addresses] : rules_->addresses)
     names.erase(name);
