@@ -446,6 +446,7 @@ void Daemon::on_upkeep() {
   overflows_.on_reading(loop_.now(), read_kernel_tables());
   names_->on_upkeep();
   docker_->on_upkeep();
+  follow_dns_path();
   dataplane_->on_global_address(global_address(listening_));
   // A host may have very many routes, so they are read often only to end a problem.
   if (loop_.now() >= routes_at_ || !range_overlaps_.empty()) look_at_routes();

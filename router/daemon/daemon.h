@@ -101,6 +101,8 @@ class Daemon final : public Control {
   void add_conditions(Snapshot& snapshot) const;
   void add_own_conditions(Conditions& out) const;
   std::optional<std::uint32_t> count_containers() const;
+  bool needs_forwarding() const;
+  void follow_dns_path();
   void start_reports();
   peer::PeerConfig peer_config();
   crypto::HostKeyPair host_key();
@@ -204,6 +206,7 @@ class Daemon final : public Control {
   TableOverflows overflows_;
   std::uint64_t last_request_ = 0;
   bool ready_ = false;
+  bool is_dns_path_broken_ = false;  // by the self-test, at the last upkeep
   End end_ = End::stop;
 };
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The part of Daemon that gathers what status, report, metrics and map are made from.
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 
 #include <unistd.h>
@@ -25,9 +26,13 @@
 #include "router/daemon/status/worker_format.h"
 #include "router/dataplane/dataplane.h"
 #include "router/peer/peer.h"
+#include "router/trace/test_port.h"
 
 namespace weft::daemon {
 namespace {
+
+constexpr std::array<std::string_view, 4> kAboutForwarding{
+    "ip-forward-off", "ipv6-forward-off", "firewall-may-drop", "docker-user-drops"};
 
 // An operator may want containers to stay inside, but then does not make the host a gateway.
 Condition outbound_dropped(const std::string& iptables, const std::string& bridge,
@@ -112,6 +117,27 @@ void Daemon::add_conditions(Snapshot& snapshot) const {
   health_->add_hosts(snapshot);
   snapshot.conditions = diagnose(snapshot);
   add_own_conditions(snapshot.conditions);
+  std::erase_if(snapshot.conditions, [this](const Condition& one) {
+    // The self-test names the rule behind the same fault.
+    if (one.code == "docker-dns-blocked") return is_dns_path_broken_;
+    return std::ranges::count(kAboutForwarding, one.code) != 0 && !needs_forwarding();
+  });
+}
+
+// A node keeps these conditions, so that its first pod finds them repaired.
+bool Daemon::needs_forwarding() const {
+  const bool routes_for_others =
+      routes_ && std::ranges::count(routes_->decisions(), routes::State::gateway,
+                                    &routes::Decision::state) != 0;
+  return options_.on_node || routes_for_others || !network_.forward_from().empty() ||
+         !trace::has_no_containers(options_.bridge);
+}
+
+// The counters of Docker's queries learn of a repair only from the next query.
+void Daemon::follow_dns_path() {
+  const bool is_broken =
+      self_test_ && std::ranges::count(self_test_->conditions(), "dns", &Condition::subject) != 0;
+  if (std::exchange(is_dns_path_broken_, is_broken) && !is_broken) docker_->on_dns_path_repaired();
 }
 
 void Daemon::start_self_test() {

@@ -15,6 +15,7 @@ class DockerQueries {
  public:
   // Call it every few seconds. Nothing: no rules are wanted.
   void keep(TimePoint now, const std::optional<linux_net::DnsRules>& wanted);
+  void forget_drops() { dropped_at_.reset(); }
   bool dropped() const { return dropped_at_.has_value(); }
 
  private:

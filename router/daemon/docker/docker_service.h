@@ -46,6 +46,7 @@ class DockerService final : public DockerControl {
   void watch(host_watch::HostWatcher& watcher);
   // Every few seconds.
   void on_upkeep();
+  void on_dns_path_repaired() { queries_.forget_drops(); }
   // Nothing will answer DNS queries until the next start.
   void on_stop() { queries_.keep(loop_.now(), std::nullopt); }
   bool has_gateway(Ipv4Addr address) const;
