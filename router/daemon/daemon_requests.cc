@@ -186,7 +186,11 @@ void Daemon::start_names() {
                                                             .control = *this,
                                                             .rng = rng_,
                                                             .sockets = sockets_,
-                                                            .routes = routes});
+                                                            .routes = routes,
+                                                            .hosts = health_->table()});
+  mesh_->set_alternatives([this](const std::string& name, const std::vector<Endpoint>& found) {
+    return names_->names_outside_mesh(name, found);
+  });
   docker_ = std::make_unique<DockerService>(DockerService::Parts{.options = options_,
                                                                  .stored = stored_,
                                                                  .peer = *peer_,

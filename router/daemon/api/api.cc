@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "router/daemon/api/api_docker.h"
 #include "router/daemon/api/api_ipam.h"
+#include "router/daemon/api/api_lookup.h"
 #include "router/daemon/api/api_names.h"
 #include "router/daemon/api/api_ping.h"
 #include "router/daemon/api/api_status.h"
@@ -178,9 +179,9 @@ void dispatch(ApiCall call, RouteGroup most) {
     call.reply(error_reply(403, "secrets are served only on trust.sock: run weave secret as root"));
     return;
   }
-  const std::array<std::span<const Route>, 7> tables{
-      status_routes(), map_routes(),  ipam_routes(), name_routes(),
-      docker_routes(), ping_routes(), kHostRoutes};
+  const std::array<std::span<const Route>, 8> tables{
+      status_routes(), map_routes(),  ipam_routes(),   name_routes(),
+      docker_routes(), ping_routes(), lookup_routes(), kHostRoutes};
   std::vector<std::string> allowed;
   for (std::span<const Route> table : tables) {
     for (const Route& route : table) {

@@ -5,6 +5,7 @@
 
 #include "base/json/json.h"
 #include "base/text.h"
+#include "router/daemon/api/service_names.h"
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/report_json.h"
 #include "router/dns/core/domain_name.h"
@@ -104,6 +105,40 @@ void serve_search(const ApiCall& call) {
   call.reply(text_reply(200, join(call.control.names()->search_domains(), " ") + "\n"));
 }
 
+void serve_upstream(const ApiCall& call) {
+  const auto client = IpAddr::parse(call.request().parameter("client").value_or(""));
+  if (!client) return call.reply(error_reply(400, "the parameter client must be an address"));
+  call.reply(text_reply(200, join(call.control.names()->upstream_servers(*client), " ") + "\n"));
+}
+
+void serve_host_name(const ApiCall& call) {
+  const OwnHostName own = call.control.names()->own_host_name();
+  call.reply(json_reply(
+      compact_json_text(nlohmann::ordered_json{{"name", own.name}, {"named", own.is_named}}) +
+      "\n"));
+}
+
+void set_service_names(const ApiCall& call) {
+  const auto wanted = parse_service_endpoints(call.request().parameter("endpoints").value_or(""));
+  if (!wanted) return call.reply(error_reply(400, wanted.error().text));
+  if (!call.control.ipam_enabled()) return call.reply(error_reply(400, "IPAM is disabled"));
+  NameControl& names = *call.control.names();
+  const auto plan = [&] {
+    return plan_service_names(
+        *wanted, {names.domain(), names.own_entries(), call.control.owned(), call.options.mapping});
+  };
+  for (const dns::Entry& entry : plan().remove)
+    names.remove_names({entry.container, entry.address.last_32_bits(), entry.name}, [] {});
+  // A removal ends the name in both families, so the additions are planned afterward.
+  Result<> added;
+  for (const dns::Entry& entry : plan().add) {
+    if (auto one = names.add_name(entry.container, entry.address, entry.name, [] {}); !one)
+      added = one;
+  }
+  if (!added) return call.reply(error_reply(400, to_string(added.error())));
+  call.reply_when_saved(Saved::names, empty_reply(204));
+}
+
 void serve_address(const ApiCall& call) {
   const auto server = call.control.names()->server();
   call.reply(server ? text_reply(200, server->ip.text()) : error_reply(404, kNoServer));
@@ -117,8 +152,10 @@ void serve_address_and_port(const ApiCall& call) {
 // It may take until the mesh has agreed on its addresses; the server opens then, if the client
 // still waits or not.
 void open_server(const ApiCall& call) {
-  const bool for_host = call.request().parameter("host") == "true";
-  call.control.names()->open_server(for_host, [call](const Result<Endpoint, Failure>& server) {
+  const DnsUse use = call.request().parameter("named") == "true"  ? DnsUse::named_host
+                     : call.request().parameter("host") == "true" ? DnsUse::host
+                                                                  : DnsUse::containers;
+  call.control.names()->open_server(use, [call](const Result<Endpoint, Failure>& server) {
     if (!server) return call.reply(error_reply(409, server.error().text));
     call.reply_when_saved(Saved::name_server, text_reply(200, server->text() + "\n"));
   });
@@ -148,6 +185,9 @@ constexpr std::array kNameRoutes{
     about_names("GET", "/dns-address", serve_address),
     about_names("GET", "/dns-address-port", serve_address_and_port),
     about_names("GET", "/dns-search", serve_search),
+    about_names("GET", "/dns-upstream", serve_upstream),
+    about_names("GET", "/host-name", serve_host_name),
+    about_names("PUT", "/service-names", set_service_names),
     about_names("PUT", "/dns", open_server),
     about_names("DELETE", "/dns", close_server),
 };

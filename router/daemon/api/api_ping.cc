@@ -11,9 +11,9 @@
 #include "base/json/json.h"
 #include "base/text.h"
 #include "gossip/trust/directory.h"
+#include "router/daemon/api/name_matches.h"
 #include "router/daemon/map/reach.h"
 #include "router/daemon/status/format.h"
-#include "router/daemon/status/host_lookup.h"
 #include "router/daemon/status/link_format.h"
 #include "router/daemon/status/snapshot.h"
 
@@ -112,6 +112,7 @@ PingJson ping_json(const Snapshot& snapshot, const HostReach& host, const PingRe
 
 // By a host's name or address, or else by any name or address within the mesh.
 Result<std::vector<HostReach>, Failure> find_host(const Snapshot& snapshot,
+                                                  const NameControl* names,
                                                   const std::vector<HostReach>& hosts,
                                                   const std::string& wanted) {
   const std::string text = lower_case(wanted);
@@ -124,7 +125,13 @@ Result<std::vector<HostReach>, Failure> find_host(const Snapshot& snapshot,
                          [&](const HostReach& host) { return lower_case(host.address) == text; });
   }
   if (found.empty()) {
-    const std::set<PeerName> behind = hosts_behind(snapshot, text);
+    std::set<PeerName> behind;
+    const auto matches = match_name(snapshot, names, text);
+    for (const NameMatch& match : matches) {
+      if (match.host.known()) behind.insert(match.host);
+    }
+    if (behind.empty() && !matches.empty())
+      return Failure{matches.front().text + "; to test it, use weave ping --from", 400};
     if (behind.empty()) {
       return Failure{"no host in the mesh is called " + printable(wanted) +
                          ", and no container; weave hosts and weave status dns list them",
@@ -142,10 +149,11 @@ Result<std::vector<HostReach>, Failure> find_host(const Snapshot& snapshot,
 }
 
 Result<std::vector<HostReach>, Failure> hosts_to_ping(const Snapshot& snapshot,
+                                                      const NameControl* names,
                                                       const std::string& wanted) {
   std::vector<HostReach> hosts = reach(snapshot);
   if (hosts.empty()) return hosts;
-  if (!wanted.empty()) return find_host(snapshot, hosts, wanted);
+  if (!wanted.empty()) return find_host(snapshot, names, hosts, wanted);
   hosts.erase(hosts.begin());
   return hosts;
 }
@@ -154,7 +162,8 @@ void serve_ping(const ApiCall& call) {
   // The hosts point into the snapshot.
   const auto snapshot =
       std::make_shared<const Snapshot>(call.control.snapshot(gossip::Detail::full));
-  const auto hosts = hosts_to_ping(*snapshot, call.request().parameter("host").value_or(""));
+  const auto hosts =
+      hosts_to_ping(*snapshot, call.control.names(), call.request().parameter("host").value_or(""));
   if (!hosts) return call.reply(error_reply(hosts.error().status, hosts.error().text));
   PingRequest request{.full_size = call.request().parameter("size") == "full"};
   for (const HostReach& host : *hosts)

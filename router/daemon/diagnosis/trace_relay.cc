@@ -57,15 +57,10 @@ HttpResponse TraceRelay::find_host(const HttpRequest& request) {
   if (!host.known()) return not_found_reply();
   const auto listed = std::ranges::find(snapshot.hosts, host, &health::Host::name);
   const bool is_listed = listed != snapshot.hosts.end();
-  // The verdict tells hosts apart by this label.
-  const bool has_nickname =
-      is_listed && !listed->nickname.empty() &&
-      std::ranges::count(snapshot.hosts, listed->nickname, &health::Host::nickname) == 1;
-  return json_reply(
-      dump_json(nlohmann::json{{"name", host.text()},
-                               {"label", has_nickname ? printable(listed->nickname) : host.text()},
-                               {"version", is_listed ? listed->version : ""},
-                               {"bridge", parts_.bridge}}));
+  return json_reply(dump_json(nlohmann::json{{"name", host.text()},
+                                             {"label", host_display_name(snapshot, host)},
+                                             {"version", is_listed ? listed->version : ""},
+                                             {"bridge", parts_.bridge}}));
 }
 
 void TraceRelay::ask(const std::shared_ptr<io::HttpExchange>& exchange) {

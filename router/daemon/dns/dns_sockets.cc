@@ -21,12 +21,7 @@ bool any_contains(const std::vector<IpNet>& subnets, const IpAddr& address) {
 DnsSockets::DnsSockets(const Parts& parts)
     : parts_(parts),
       shuffling_(parts.rng.next()),
-      zone_({.domain = parts.options.dns.domain,
-             .ttl = parts.options.dns.ttl,
-             .range = parts.options.ipam ? std::optional(parts.options.ipam->range) : std::nullopt,
-             .mapping = mapping_of(parts.options),
-             .owned = &parts.owned},
-            parts.directory, shuffling_),
+      zone_(parts.zone, parts.directory, shuffling_),
       resolv_conf_(parts.options.dns.resolv_conf),
       host_upstream_({.loop = parts.loop,
                       .rng = parts.rng,
@@ -50,6 +45,22 @@ DnsSockets::DnsSockets(const Parts& parts)
 
 dns::Upstream::Servers DnsSockets::host_servers() {
   return without_ours(resolv_conf_.servers(parts_.loop.now()));
+}
+
+dns::Upstream::Servers DnsSockets::servers_for(const IpAddr& client) {
+  const dns::Upstream* own = upstream_of(client, classify(client));
+  return own != nullptr ? own->servers() : host_servers();
+}
+
+dns::Upstream::Servers DnsSockets::silent_servers() const {
+  dns::Upstream::Servers out;
+  for (const dns::Upstream* upstream : {&host_upstream_, &docker_upstream_}) {
+    if (!upstream->is_silent()) continue;
+    for (const io::StreamAddress& server : upstream->servers()) {
+      if (std::ranges::count(out, server) == 0) out.push_back(server);
+    }
+  }
+  return out;
 }
 
 dns::Upstream::Servers DnsSockets::without_ours(dns::Upstream::Servers servers) const {

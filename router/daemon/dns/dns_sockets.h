@@ -36,10 +36,10 @@ class DnsSockets {
     io::EventLoop& loop;
     Rng& rng;
     const dns::Directory& directory;
-    const dns::OwnedNames& owned;
     const DockerClients& docker;
     io::SocketStore& store;
     CurrentRoutes routes;
+    dns::ZoneConfig zone;
   };
   explicit DnsSockets(const Parts& parts);
 
@@ -47,6 +47,10 @@ class DnsSockets {
   dns::Upstream::Servers host_servers();
   const dns::ResolvConf& resolv_conf() const { return resolv_conf_; }
   dns::Server& server() { return server_; }
+  // The servers to which this client's queries are forwarded.
+  dns::Upstream::Servers servers_for(const IpAddr& client);
+  // Those of the host and of Docker that have stopped answering.
+  dns::Upstream::Servers silent_servers() const;
   bool is_exit_silent() const { return uses_exit() && exit_upstream_.is_silent(); }
 
  private:

@@ -5,6 +5,7 @@
 
 #include "base/os/root_helper.h"
 #include "base/text.h"
+#include "router/dns/core/host_names.h"
 #include "router/host/process/child.h"
 
 namespace weft::daemon {
@@ -33,21 +34,28 @@ Result<std::string, Failure> resolvectl(const std::vector<std::string>& argument
 Result<void, Failure> keep_host_resolver(const HostResolver& desired) {
   const std::string server = desired.server.text();
   if (os::has_root_helper()) {
-    const os::RootMessage reply =
-        os::ask_root(os::RootRequest::keep_resolver, {.texts = {server, desired.domain}});
+    const os::RootMessage reply = os::ask_root(
+        os::RootRequest::keep_resolver,
+        {.numbers = {desired.short_names ? 1U : 0U}, .texts = {server, desired.domain}});
     if (reply.code == 0) return {};
     return Failure{join(reply.texts, "")};
   }
-  const std::string domain = "~" + desired.domain.substr(0, desired.domain.size() - 1);
-  const std::vector<std::vector<std::string>> settings{{"domain", desired.bridge, domain},
-                                                       {"dnssec", desired.bridge, "no"},
-                                                       {"dns", desired.bridge, server}};
+  const std::string domain = desired.domain.substr(0, desired.domain.size() - 1);
+  std::vector<std::vector<std::string>> settings{{"domain", desired.bridge, "~" + domain},
+                                                 {"dnssec", desired.bridge, "no"},
+                                                 {"dns", desired.bridge, server}};
+  if (desired.short_names) settings.front().push_back(std::string(dns::kShortZone) + domain);
   const auto servers = resolvectl({"dns", desired.bridge});
   if (!servers) return servers.error();
   // "Link 5 (weave): 10.32.0.1"; it is set last.
   if (trim(*servers).ends_with(": " + server)) {
     const auto domains = resolvectl({"domain", desired.bridge});
-    if (domains && trim(*domains).ends_with(": " + domain)) return {};
+    const auto has = [&domains](const std::string& one) {
+      return domains->find(" " + one) != std::string::npos;
+    };
+    if (domains && has("~" + domain) &&
+        has(std::string(dns::kShortZone) + domain) == desired.short_names)
+      return {};
   }
   for (const auto& setting : settings) {
     if (const auto set = resolvectl(setting); !set) return set.error();

@@ -14,7 +14,8 @@ namespace weft::daemon {
 struct HostResolver {
   std::string bridge;
   IpAddr server;
-  std::string domain;  // "weave.local."
+  std::string domain;        // "weave.local."
+  bool short_names = false;  // of hosts
 };
 
 // Sets what is not set yet.

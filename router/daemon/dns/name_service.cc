@@ -8,7 +8,9 @@
 
 #include "base/ident.h"
 #include "base/text.h"
+#include "gossip/trust/join_state.h"
 #include "router/client/guard_records.h"
+#include "router/client/host_servers.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/dns/host_resolver.h"
 #include "router/daemon/edges/engine.h"
@@ -34,6 +36,7 @@ constexpr Duration kResolverInterval = std::chrono::seconds(60);
 // Less than the 2.5 s after which musl asks again.
 constexpr Duration kNamesAwaitedFor = std::chrono::seconds(2);
 constexpr Duration kNamesFollowWithin = std::chrono::milliseconds(300);
+constexpr Duration kAdmissionLookInterval = std::chrono::milliseconds(250);
 constexpr Duration kNamesLookInterval = std::chrono::milliseconds(50);
 
 }  // namespace
@@ -50,6 +53,7 @@ NameService::NameService(const Parts& parts)
       rng_(parts.rng),
       store_(parts.sockets),
       routes_(parts.routes),
+      hosts_({parts.options, parts.hosts, parts.peer.node(), parts.network}),
       mapping_(mapping_of(parts.options)),
       bridge_(parts.options.bridge),
       switch_(parts.stored.name_server),
@@ -57,6 +61,7 @@ NameService::NameService(const Parts& parts)
       containers_stored_(parts.stored.attached),
       cni_state_dir_(parts.options.cni_state_dir),
       hold_(parts.loop, [this] { await_names(); }),
+      admission_(parts.loop, [this] { open_when_admitted(); }),
       helper_(parts.loop) {
   if (!options_.names || !serves()) {
     store_.drop_all_but({});
@@ -66,7 +71,17 @@ NameService::NameService(const Parts& parts)
     hold_until_ = loop_.now() + kNamesAwaitedFor;
     hold_.arm(loop_.now() + kNamesLookInterval);
   }
-  open_server(false, [](const auto&) {});
+  open_when_admitted();
+}
+
+// Asking for an address starts an election. If the join then failed, this host would be left with
+// a ring of its own, and could join no mesh.
+void NameService::open_when_admitted() {
+  const auto state = trust::join_state(all_options_.passwords, peer_.node().members());
+  awaits_address_ = all_options_.awaits_invitation || state == trust::JoinState::invited ||
+                    state == trust::JoinState::applying;
+  if (awaits_address_) return admission_.arm(loop_.now() + kAdmissionLookInterval);
+  open_server(DnsUse::containers, [](const auto&) {});
 }
 
 // Other hosts' names are not stored, and without them the server would say that they do not exist.
@@ -78,6 +93,7 @@ void NameService::await_names() {
   }
   if (now < *hold_until_) return hold_.arm(now + kNamesLookInterval);
   hold_until_.reset();
+  (void)control_.snapshot(gossip::Detail::brief);  // reads the hosts' reports
   if (sockets_) sockets_->server().release();
 }
 
@@ -119,9 +135,16 @@ void NameService::store_switch() {
              [wanted = switch_](Store& store) { return store.set_name_server(wanted); });
 }
 
-void NameService::open_server(bool for_host, Opened done) {
+void NameService::open_server(DnsUse use, Opened done) {
+  const bool for_host = use != DnsUse::containers;
+  if (use == DnsUse::named_host) {
+    (void)control_.snapshot(gossip::Detail::brief);  // updates the table of hosts
+    if (std::string why = hosts_.obstacle(); !why.empty()) return done(Failure{std::move(why)});
+  }
   if (!options_.serve || for_host) {
-    const NameServerSwitch wanted{.on = true, .for_host = for_host || switch_.for_host};
+    const NameServerSwitch wanted{.on = true,
+                                  .for_host = for_host || switch_.for_host,
+                                  .named = use == DnsUse::named_host || switch_.named};
     if (std::exchange(switch_, wanted) != wanted) store_switch();
   }
   resolver_at_ = {};
@@ -166,7 +189,7 @@ void NameService::give_up_on_host() {
 }
 
 void NameService::close_server() {
-  const bool for_host = switch_.for_host;
+  const bool for_host = (switch_.for_host || switch_.named) && !options_.named;
   if (std::exchange(switch_, {}) != NameServerSwitch()) store_switch();
   if (for_host) {
     helper_.run([bridge = bridge_]() -> io::HelperThread::Then {
@@ -182,6 +205,20 @@ void NameService::close_server() {
   closed_.clear();
 }
 
+dns::ZoneConfig NameService::zone_config() {
+  return {.domain = options_.domain,
+          .ttl = options_.ttl,
+          .range = all_options_.ipam ? std::optional(all_options_.ipam->range) : std::nullopt,
+          .mapping = mapping_,
+          .owned = &owned_,
+          .hosts = [this]() -> const dns::HostNames& { return hosts_.names(); },
+          .is_named = [this] { return is_named(); },
+          .had_recently =
+              [this](const std::string& name) {
+                return peer_.names()->had_recently(loop_.now(), name);
+              }};
+}
+
 void NameService::follow_addresses() {
   if (!sockets_) {
     sockets_ =
@@ -189,10 +226,10 @@ void NameService::follow_addresses() {
                                                        .loop = loop_,
                                                        .rng = rng_,
                                                        .directory = peer_.names()->table().living(),
-                                                       .owned = owned_,
                                                        .docker = docker_,
                                                        .store = store_,
-                                                       .routes = routes_});
+                                                       .routes = routes_,
+                                                       .zone = zone_config()});
     if (hold_until_) sockets_->server().hold();
   }
   std::map<Endpoint, std::optional<IpNet>> wanted;
@@ -266,6 +303,33 @@ std::vector<dns::Entry> NameService::entries() const {
     return entry.origin != peer_.node().name() &&
            !owned_.allows(dns::lower_case(entry.name), entry.address);
   });
+  return out;
+}
+
+std::vector<dns::Entry> NameService::own_entries() const {
+  return peer_.names()->table().entries_of(peer_.node().name());
+}
+
+KnownName NameService::find(const std::string& name) const {
+  KnownName out{.entries = peer_.names()->table().entries_named(name),
+                .departed = peer_.names()->departed().hosts_with(name)};
+  std::erase_if(out.entries, [&](const dns::Entry& entry) {
+    return !entry.alive() || !owned_.allows(name, entry.address);
+  });
+  return out;
+}
+
+std::vector<std::string> NameService::names_outside_mesh(const std::string& name,
+                                                         const std::vector<Endpoint>& found) const {
+  const bool is_in_mesh =
+      std::ranges::any_of(found, [this](const Endpoint& at) { return hosts_.is_in_range(at.ip); });
+  if (!is_named() || !is_in_mesh || name.find_first_of(".:") != std::string::npos) return {};
+  std::vector<std::string> out;
+  for (const std::string& domain : host_servers::search_rules().domains) {
+    const std::string full = name + "." + dns::lower_case(dns::with_dot(domain));
+    if (!dns::is_below(full, options_.domain)) out.push_back(full);
+  }
+  out.push_back(name + ".");
   return out;
 }
 
@@ -366,14 +430,18 @@ void NameService::on_ended(const std::string& holder) {
 
 void NameService::tend_host_resolver() {
   const auto at = server();
-  if (!switch_.for_host || !at || resolver_asked_ || loop_.now() < resolver_at_) return;
+  // A named host may get its resolver later, so it keeps trying without reporting a problem.
+  const bool is_wanted = switch_.for_host || is_named();
+  if (!is_wanted || !at || resolver_asked_ || loop_.now() < resolver_at_) return;
   resolver_at_ = loop_.now() + kResolverInterval;
-  const HostResolver desired{.bridge = bridge_, .server = at->ip, .domain = options_.domain};
+  const HostResolver desired{
+      .bridge = bridge_, .server = at->ip, .domain = options_.domain, .short_names = is_named()};
   resolver_asked_ = helper_.run([this, desired]() -> io::HelperThread::Then {
     return [this, kept = keep_host_resolver(desired)] {
       resolver_asked_ = false;
-      resolver_problem_ =
-          kept ? "" : "this host cannot resolve container names: " + kept.error().text;
+      resolver_problem_ = kept || !switch_.for_host
+                              ? ""
+                              : "this host cannot resolve container names: " + kept.error().text;
       for (const auto& tell : std::exchange(when_resolver_told_, {}))
         tell();
     };

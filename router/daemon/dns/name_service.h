@@ -15,6 +15,7 @@
 #include "router/daemon/control/name_control.h"
 #include "router/daemon/dns/attached_containers.h"
 #include "router/daemon/dns/dns_sockets.h"
+#include "router/daemon/dns/host_zone.h"
 #include "router/daemon/dns/name_audit.h"
 #include "router/daemon/options/options.h"
 #include "router/daemon/state/store.h"
@@ -47,6 +48,7 @@ class NameService final : public NameControl {
     Rng& rng;
     io::SocketStore& sockets;
     CurrentRoutes routes;
+    const health::HostTable& hosts;
   };
   explicit NameService(const Parts& parts);
   ~NameService() override;
@@ -64,22 +66,34 @@ class NameService final : public NameControl {
   void need_address(std::function<void()> then);
   void set_docker_clients(DockerClients clients) { docker_ = std::move(clients); }
   dns::OwnedNames& owned_names() { return owned_; }
+  // On a named host, a peer's short name resolves to its mesh address, at which it cannot be
+  // dialed. Returns the names that mean the same outside the mesh; none if `found` is usable.
+  std::vector<std::string> names_outside_mesh(const std::string& name,
+                                              const std::vector<Endpoint>& found) const;
   // Nothing while names are off, or nobody uses them. A brief status has no entries.
   std::optional<DnsStatus> status(gossip::Detail detail) const;
 
   std::string domain() const override { return options_.domain; }
   std::optional<Endpoint> server() const override;
   std::vector<std::string> search_domains() const override;
+  std::vector<std::string> upstream_servers(const IpAddr& client) const override;
   std::vector<dns::Entry> entries() const override;
+  std::vector<dns::Entry> own_entries() const override;
+  KnownName find(const std::string& name) const override;
+  const dns::HostNames& host_names() const override { return hosts_.names(); }
+  OwnHostName own_host_name() const override { return {hosts_.own_name(), is_named()}; }
   Result<> add_name(const std::string& container, const IpAddr& address, const std::string& name,
                     std::function<void()> done) override;
   void remove_names(const dns::Selection& which, std::function<void()> done) override;
-  void open_server(bool for_host, Opened done) override;
+  void open_server(DnsUse use, Opened done) override;
   void close_server() override;
 
  private:
   bool serves() const { return options_.serve || switch_.on; }
+  bool is_named() const { return options_.named || switch_.named; }
+  dns::ZoneConfig zone_config();
   void store_switch();
+  void open_when_admitted();
   void await_names();
   void give_up_on_host();
   void follow_addresses();
@@ -88,6 +102,7 @@ class NameService final : public NameControl {
   Result<Endpoint, Failure> working_server(bool for_host) const;
   Conditions problems() const;
   Conditions server_problems() const;
+  Conditions advice() const;
   host_watch::Finding look_at_containers();
   void remove_names_of_lost_containers(const std::set<std::string>& interfaces);
   void on_ended(const std::string& holder);
@@ -107,6 +122,7 @@ class NameService final : public NameControl {
   CurrentRoutes routes_;
   DockerClients docker_;
   dns::OwnedNames owned_;
+  HostZone hosts_;
   AddressMapping mapping_;
   std::string bridge_;
   NameServerSwitch switch_;
@@ -119,6 +135,7 @@ class NameService final : public NameControl {
   bool awaits_address_ = false;          // for the bridge
   std::optional<TimePoint> hold_until_;  // queries wait for other hosts' names after the start
   io::Timer hold_;
+  io::Timer admission_;
   std::uint64_t refused_ = 0;  // own names, since one was last accepted
   // The host's own resolver.
   io::HelperThread helper_;

@@ -2,6 +2,7 @@
 // The part of NameService that reports its state and its health conditions.
 #include <cstring>
 
+#include "base/text.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/dns/name_service.h"
 #include "router/daemon/status/format.h"
@@ -17,7 +18,20 @@ void add_ignored_options(const std::vector<std::string>& texts, Conditions& out)
     out.push_back(Condition::problem("dns-option-ignored"_code, text));
 }
 
+std::vector<std::string> without_ports(const dns::Upstream::Servers& servers) {
+  std::vector<std::string> out;
+  for (const io::StreamAddress& server : servers) {
+    const std::string text = server.text();
+    out.push_back(text.substr(0, text.rfind(':')));
+  }
+  return out;
+}
+
 }  // namespace
+
+std::vector<std::string> NameService::upstream_servers(const IpAddr& client) const {
+  return sockets_ ? without_ports(sockets_->servers_for(client)) : std::vector<std::string>();
+}
 
 // Once a minute, however many messages come.
 void NameService::log_skew() {
@@ -102,6 +116,29 @@ Conditions NameService::server_problems() const {
   return out;
 }
 
+// Of a host that serves DNS.
+Conditions NameService::advice() const {
+  Conditions out;
+  if (const auto silent = without_ports(sockets_->silent_servers()); !silent.empty()) {
+    out.push_back(Condition::advice(
+        "dns-upstream-silent"_code,
+        "names outside the mesh do not resolve, because the upstream DNS server does not answer (" +
+            join(silent, ", ") + "); check that server and the path to it, or see --resolv-conf"));
+  }
+  if (const std::string why = is_named() ? hosts_.obstacle() : ""; !why.empty()) {
+    out.push_back(
+        Condition::advice("dns-host-name"_code, "this host has no DNS name, because " + why));
+  }
+  if (const std::string name = hosts_.hidden_entry(peer_.names()->table().living());
+      !name.empty()) {
+    out.push_back(Condition::advice("dns-name-hidden"_code,
+                                    "the registered name " + name +
+                                        " is not answered, because a host has that name; register "
+                                        "another one, and remove it with weave dns-remove"));
+  }
+  return out;
+}
+
 std::optional<DnsStatus> NameService::status(gossip::Detail detail) const {
   if (!options_.names) return std::nullopt;
   const dns::Table& table = peer_.names()->table();
@@ -127,10 +164,8 @@ std::optional<DnsStatus> NameService::status(gossip::Detail detail) const {
   if (const auto at = server()) out.server = at->text();
   if (!sockets_) return out;
   out.queries = sockets_->server().counters();
-  for (const io::StreamAddress& other : sockets_->host_servers()) {
-    const std::string text = other.text();
-    out.upstream.push_back(text.substr(0, text.rfind(':')));
-  }
+  out.upstream = without_ports(sockets_->host_servers());
+  append(out.conditions, advice());
   if (out.upstream.empty() && !sockets_->resolv_conf().names_servers() &&
       sockets_->resolv_conf().trouble() == 0) {
     out.conditions.push_back(

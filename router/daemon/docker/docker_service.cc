@@ -135,7 +135,8 @@ void DockerService::on_networks() {
       found.servers += " " + server;
   }
   change_setup(found);
-  if (!found.servers.empty() && options_.dns.names) names_.open_server(false, [](const auto&) {});
+  if (!found.servers.empty() && options_.dns.names)
+    names_.open_server(DnsUse::containers, [](const auto&) {});
   steer_queries();
   claim_all();
 }

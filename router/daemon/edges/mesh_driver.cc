@@ -218,8 +218,24 @@ void MeshDriver::resolve(const std::string& host) {
         if (!found && found.error().code == Errc::not_found && host_.ip.is_ipv4()) {
           return ask_for_ipv6(host, error);
         }
+        auto others = alternatives_ ? alternatives_(host, addresses) : std::vector<std::string>();
+        if (!others.empty()) return resolve_instead(host, std::move(others));
         engine_.on_mesh(&Node::on_resolved, host, std::move(addresses), error);
       });
+}
+
+void MeshDriver::resolve_instead(const std::string& host, std::vector<std::string> names) {
+  if (names.empty()) {
+    return engine_.on_mesh(&Node::on_resolved, host, std::vector<Endpoint>(),
+                           "it has only a mesh address: use the host's address outside the mesh");
+  }
+  const std::string name = names.front();
+  names.erase(names.begin());
+  const auto on_answer = [this, host, names](const Result<std::vector<Endpoint>>& found) {
+    if (!found || !alternatives_(host, *found).empty()) return resolve_instead(host, names);
+    engine_.on_mesh(&Node::on_resolved, host, *found, "");
+  };
+  resolver_.resolve(name, SocketFamilies::bound_to(host_.ip), on_answer);
 }
 
 // A name server's answer does not open sockets for IPv6, but the operator is told what would.

@@ -32,6 +32,10 @@ class MeshDriver {
   Result<> listen(std::uint16_t port);
   // Handles Dial, Resolve, Send and Close, and ignores other effects.
   void carry_out(const gossip::Effect& effect);
+  // Returns other names to try if a peer's name has resolved to unusable addresses.
+  using Alternatives =
+      std::function<std::vector<std::string>(const std::string&, const std::vector<Endpoint>&)>;
+  void set_alternatives(Alternatives alternatives) { alternatives_ = std::move(alternatives); }
   void close_all();
   void resume_proxy() {
     if (proxy_) proxy_->resume();
@@ -56,6 +60,7 @@ class MeshDriver {
   bool awaits_proxy(gossip::LinkId link) const { return proxy_ && proxy_->awaits(link); }
   void look_for_routes();
   void resolve(const std::string& host);
+  void resolve_instead(const std::string& host, std::vector<std::string> names);
   void ask_for_ipv6(const std::string& host, const std::string& error);
   void send(const gossip::Send& send);
   void on_accepted(std::unique_ptr<io::TcpStream> stream);
@@ -72,6 +77,7 @@ class MeshDriver {
   std::optional<ProxyDialer> proxy_;
   io::TcpConnector connector_;
   io::Resolver resolver_;
+  Alternatives alternatives_;
   UplinkWatch uplinks_;
   std::vector<IpNet> bridge_addresses_, subnets_;
   // Destinations without a route, and when a dial last found that. They are polled: route

@@ -93,6 +93,8 @@ void take_times(const GivenDns& given, DnsOptions& out) {
 void declare_dns(CLI::App& app, GivenDns& given) {
   app.add_flag("--dns", given.serve, "Serve DNS for containers on port 53 of the bridge");
   app.add_flag("--no-dns", given.no_dns, "Disable DNS: neither register nor replicate names");
+  app.add_flag("--named", given.named,
+               "Make this host reachable by name, and let it resolve other hosts' names");
   app.add_flag("--dns-via-exit", given.via_exit,
                "Resolve containers' outside names on their exit host");
   app.add_option("--dns-domain", given.domain, "Domain of container names (default: weave.local.)")
@@ -113,7 +115,8 @@ DnsOptions dns_options(const GivenDns& given) {
   DnsOptions out;
   out.names = !given.no_dns;
   // Weave has no --dns: its command lines name only the address.
-  out.serve = (given.serve || !given.listen.empty()) && out.names;
+  out.serve = (given.serve || given.named || !given.listen.empty()) && out.names;
+  out.named = given.named && out.names;
   out.via_exit = given.via_exit;
   if (!given.domain.empty()) take_domain(given.domain, out);
   if (!given.listen.empty()) take_listen_address(given.listen, out);

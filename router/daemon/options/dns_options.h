@@ -20,6 +20,7 @@ namespace weft::daemon {
 struct DnsOptions {
   bool names = true;      // false: this host neither has names nor hears of others'
   bool serve = false;     // open port 53; `weave setup` does so, too
+  bool named = false;     // also take an address, and resolve hosts' short names on this host
   bool via_exit = false;  // containers behind an exit host use its upstream servers
   std::string domain = "weave.local.";
   std::uint32_t ttl = 1;  // seconds
@@ -32,7 +33,7 @@ struct DnsOptions {
 };
 
 struct GivenDns {
-  bool serve = false, no_dns = false, via_exit = false;
+  bool serve = false, no_dns = false, named = false, via_exit = false;
   std::string domain, listen, ttl, patience, resolv_conf;
 };
 

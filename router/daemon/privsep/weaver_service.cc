@@ -102,12 +102,16 @@ void add_host_programs(const std::string& bridge, privsep::RootService& service)
     return netfilter::serve_accept_forwarding(bridge, request);
   });
   // The domain is in the request, because a host adopts that of the mesh that it joins.
-  service.add(RootRequest::keep_resolver, {.texts = 2}, [bridge](const RootMessage& request) {
-    const auto server = IpAddr::parse(request.texts[0]);
-    const std::string& domain = request.texts[1];
-    if (!server || !dns::is_domain_name(domain)) return RootMessage{.code = EINVAL};
-    return reply_for(keep_host_resolver({.bridge = bridge, .server = *server, .domain = domain}));
-  });
+  service.add(RootRequest::keep_resolver, {.numbers = 1, .texts = 2},
+              [bridge](const RootMessage& request) {
+                const auto server = IpAddr::parse(request.texts[0]);
+                const std::string& domain = request.texts[1];
+                if (!server || !dns::is_domain_name(domain)) return RootMessage{.code = EINVAL};
+                return reply_for(keep_host_resolver({.bridge = bridge,
+                                                     .server = *server,
+                                                     .domain = domain,
+                                                     .short_names = request.numbers[0] != 0}));
+              });
   service.add(RootRequest::release_resolver, {}, [bridge](const RootMessage&) {
     release_host_resolver(bridge);
     return RootMessage{};

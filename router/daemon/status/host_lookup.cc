@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
+#include "base/printable.h"
 #include "router/daemon/status/snapshot.h"
-#include "router/dns/core/domain_name.h"
 
 namespace weft::daemon {
 
@@ -29,23 +29,12 @@ PeerName host_with_mac(const Snapshot& snapshot, MacAddr mac) {
   return std::ranges::count(snapshot.hosts, bridge, &health::Host::name) != 0 ? bridge : PeerName();
 }
 
-std::set<PeerName> hosts_behind(const Snapshot& snapshot, const std::string& text) {
-  std::set<PeerName> out;
-  if (const auto address = IpAddr::parse(text)) {
-    out.insert(host_with_address(snapshot, *address));
-  } else if (snapshot.dns) {
-    const std::string whole = dns::lower_case(dns::with_dot(text));
-    const std::string in_domain = dns::lower_case(whole + snapshot.dns->domain);
-    for (const dns::Entry& entry : snapshot.dns->entries) {
-      const std::string name = dns::lower_case(entry.name);
-      if (!entry.alive() || (name != whole && name != in_domain)) continue;
-      // Any host can give a name to any address with `weave dns-add`.
-      const PeerName owner = host_with_address(snapshot, entry.address);
-      out.insert(owner.known() || entry.container == "weave:extern" ? owner : entry.origin);
-    }
-  }
-  out.erase(PeerName());
-  return out;
+std::string host_display_name(const Snapshot& snapshot, PeerName host) {
+  const auto listed = std::ranges::find(snapshot.hosts, host, &health::Host::name);
+  const bool has_nickname =
+      listed != snapshot.hosts.end() && !listed->nickname.empty() &&
+      std::ranges::count(snapshot.hosts, listed->nickname, &health::Host::nickname) == 1;
+  return has_nickname ? printable(listed->nickname) : host.text();
 }
 
 }  // namespace weft::daemon

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// Finds the host behind an address or a DNS name of the mesh. The result is unknown if none is.
+// Finds the host behind an address of the mesh. The result is unknown if none is.
 #pragma once
 
-#include <set>
 #include <string>
 
 #include "base/ip_addr.h"
@@ -15,7 +14,7 @@ struct Snapshot;
 PeerName host_with_address(const Snapshot& snapshot, const IpAddr& address);
 PeerName host_with_mac(const Snapshot& snapshot, MacAddr mac);
 
-// `text` is an address, or a name with or without the domain. Needs a full snapshot.
-std::set<PeerName> hosts_behind(const Snapshot& snapshot, const std::string& text);
+// Its nickname, or its peer name if that would not tell it apart from other hosts.
+std::string host_display_name(const Snapshot& snapshot, PeerName host);
 
 }  // namespace weft::daemon

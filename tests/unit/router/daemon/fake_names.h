@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "router/daemon/control/name_control.h"
+#include "router/dns/core/departed_names.h"
 #include "router/dns/core/domain_name.h"
 
 namespace weft::daemon::fake {
@@ -21,6 +22,15 @@ class FakeNames final : public NameControl {
   std::optional<Endpoint> server() const override { return at; }
   std::vector<std::string> search_domains() const override { return search; }
   std::vector<dns::Entry> entries() const override { return table.entries(); }
+  std::vector<std::string> upstream_servers(const IpAddr&) const override { return {"192.0.2.53"}; }
+  std::vector<dns::Entry> own_entries() const override { return table.own_entries(); }
+  KnownName find(const std::string& name) const override {
+    KnownName out{table.entries_named(name), departed.hosts_with(name)};
+    std::erase_if(out.entries, [](const dns::Entry& entry) { return !entry.alive(); });
+    return out;
+  }
+  const dns::HostNames& host_names() const override { return hosts; }
+  OwnHostName own_host_name() const override { return {}; }
   Result<> add_name(const std::string& container, const IpAddr& address, const std::string& name,
                     std::function<void()> done) override {
     if (dns::is_below(dns::lower_case(name), domain())) {
@@ -33,8 +43,8 @@ class FakeNames final : public NameControl {
     table.remove(now, which);
     done();
   }
-  void open_server(bool for_host, Opened done) override {
-    asked_for_host = for_host;
+  void open_server(DnsUse use, Opened done) override {
+    asked_for_host = use != DnsUse::containers;
     if (!why_closed.empty()) return done(Failure{why_closed});
     at = Endpoint::parse("10.32.0.1:53");
     done(*at);
@@ -42,6 +52,8 @@ class FakeNames final : public NameControl {
   void close_server() override { at.reset(); }
 
   dns::Table table;
+  dns::DepartedNames departed;
+  dns::HostNames hosts;
   dns::UnixTime now = 1'795'373'905;  // of the recording
   std::optional<Endpoint> at;
   std::vector<std::string> search;

@@ -38,6 +38,7 @@ test('daemon', executable('test_daemon', [
   'recording_vfs.cc',
   'report_json_test.cc',
   'report_query_test.cc',
+  'service_names_test.cc',
   'route_plan_test.cc',
   'status_recorded_test.cc',
   'status_renderer_test.cc',
