@@ -65,7 +65,9 @@ void TestFlow::send() {
     int mtu = 0;
     socklen_t length = sizeof mtu;
     ::getsockopt(fd(), ipv4 ? SOL_IP : SOL_IPV6, ipv4 ? IP_MTU : IPV6_MTU, &mtu, &length);
-    request.size = size_ = static_cast<std::size_t>(std::min(mtu, UINT16_MAX));
+    size_ = static_cast<std::size_t>(std::min(mtu, UINT16_MAX));
+    if (spec_.size_max != 0) size_ = std::min(size_, spec_.size_max);
+    request.size = size_;
   }
   const Bytes body = raw_.valid() ? write_request_body(probe, request) : spec_.query;
   ::send(fd(), body.data(), body.size(), 0);
@@ -112,6 +114,7 @@ void TestFlow::on_packet(ByteView bytes) {
   if (!packet || !packet->reply || answered_) return;
   answered_ = true;
   refused_ = packet->refused;
+  segment_max_ = largest_segment(probe, whole);
 }
 
 void await_answers(std::span<TestFlow> flows, Duration limit) {

@@ -19,8 +19,9 @@ struct FlowSpec {
   int device = 0;
   MacAddr mac{};  // of that device
   std::uint16_t port = 0;
-  bool full_size = false;  // as large as the path's MTU is known to be
-  Bytes query{};           // of a datagram
+  bool full_size = false;    // as large as the path's MTU is known to be
+  std::size_t size_max = 0;  // of such a request; 0: no limit
+  Bytes query{};             // of a datagram
 };
 
 class TestFlow {
@@ -36,7 +37,9 @@ class TestFlow {
   bool works() const { return answered_ && !refused_; }
   const FlowSpec& spec() const { return spec_; }
   const Endpoint& client() const { return client_; }
-  std::size_t size() const { return size_; }               // of a full-size request
+  std::size_t size() const { return size_; }  // of a full-size request
+  // The largest IP packet that the answer's MSS allows; 0: it has none.
+  std::size_t segment_max() const { return segment_max_; }
   const Bytes& answer() const { return answer_; }          // to a datagram
   const std::set<MacAddr>& macs() const { return macs_; }  // that answer a neighbor request
 
@@ -51,7 +54,7 @@ class TestFlow {
   UniqueFd bound_;  // also keeps applications off the client's port
   UniqueFd raw_;
   bool answered_ = false, refused_ = false;
-  std::size_t size_ = 0;
+  std::size_t size_ = 0, segment_max_ = 0;
   Bytes answer_;
   std::set<MacAddr> macs_;
 };

@@ -24,6 +24,7 @@ extern "C" int fuzz_trace(const std::uint8_t* data, std::size_t size) {
     ensure(linux_net::compile_nft(rules, 1) && rules.find("drop") == std::string::npos,
            "a request gives wrong rules");
     static_cast<void>(read_test_packet(request->probe, in.subspan(again.size())));
+    static_cast<void>(largest_segment(request->probe, in.subspan(again.size())));
   }
   if (const auto reply = parse_trace_reply(in)) {
     ensure(parse_trace_reply(write(*reply)) == reply, "a reply changed");

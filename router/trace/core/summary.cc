@@ -208,6 +208,11 @@ class Walk {
                                 ? ""
                                 : "the rule passes it to a program or to another device");
       out.rule = culprit->rule;
+      // A wrong route can lead a packet into a rule that is meant for other traffic.
+      const Device* by = around_.find(culprit->out);
+      const bool is_forwarded = last.starts_with("ip forward") && is_routed() && by != nullptr;
+      if (is_forwarded && out.detail.empty() && by->index != around_.bridge)
+        out.detail = "it is routed to " + by->name;
       return out;
     }
     if (!seen_.has_all_hooks || !last.ends_with("-first") || last.starts_with("netdev"))
@@ -305,8 +310,23 @@ class Walk {
                      out->name);
     }
     if (out->master == 0) return dropped("it was last seen at the hook " + stage());
-    return dropped("the bridge does not pass it to " + out->name +
-                   "; see bridge -d link, bridge fdb and bridge vlan");
+    return dropped(why_not_bridged(*out));
+  }
+
+  std::string why_not_bridged(const Device& out) const {
+    const auto twin = std::ranges::find_if(around_.devices, [&out](const Device& device) {
+      return &device != &out && device.master == out.master && out.inside.mac.value != 0 &&
+             device.inside.mac == out.inside.mac;
+    });
+    if (twin != around_.devices.end()) {
+      const auto& addresses = twin->inside.addresses;
+      return "the containers at " + out.name + " and " + twin->name +
+             (addresses.empty() ? "" : " (" + addresses.front().text() + ")") +
+             " both have the MAC address " + out.inside.mac.text() + "; give one of them another";
+    }
+    return "the bridge does not pass it to " + out.name +
+           (exits_.empty() ? "" : ", but to " + device_of(*exits_.back()).name) +
+           "; see bridge -d link, bridge fdb and bridge vlan";
   }
 
   const Sightings& seen_;

@@ -206,4 +206,23 @@ Bytes write_request_frame(const Probe& probe, const RequestSpec& spec) {
   return out;
 }
 
+std::size_t largest_segment(const Probe& probe, ByteView reply) {
+  constexpr std::size_t kTcpHeaderSize = 20, kSegmentMin = 536;
+  constexpr std::uint8_t kEnd = 0, kPadding = 1, kMss = 2;
+  if (probe.kind != ProbeKind::syn) return 0;
+  const std::size_t headers = (probe.target.is_ipv4() ? 20 : 40) + kTcpHeaderSize;
+  Reader in(reply);
+  in.skip(headers);
+  for (std::uint8_t kind = in.u8(); kind != kEnd; kind = in.u8()) {
+    if (kind == kPadding) continue;
+    const std::size_t size = in.u8();
+    if (kind == kMss) {
+      const std::size_t mss = in.u16();
+      return in.failed() ? 0 : headers + std::max(mss, kSegmentMin);
+    }
+    in.skip(std::max<std::size_t>(size, 2) - 2);
+  }
+  return 0;
+}
+
 }  // namespace weft::trace

@@ -52,6 +52,10 @@ std::uint8_t protocol_of(const Probe& probe);
 // `packet` starts at the network header, and may be cut 20 bytes into the transport header.
 std::optional<TestPacket> read_test_packet(const Probe& probe, ByteView packet);
 
+// For a reply that read_test_packet() accepts: the size of the largest IP packet that its option
+// MSS allows, or 0 if it has none.
+std::size_t largest_segment(const Probe& probe, ByteView reply);
+
 struct RequestSpec {
   Endpoint source{};
   std::uint16_t port = 0;
