@@ -12,6 +12,7 @@
 #include "router/cli/command.h"
 #include "router/cli/completion.h"
 #include "router/cli/host_list.h"
+#include "router/cli/lookup.h"
 
 namespace weft::cli {
 namespace {
@@ -35,11 +36,17 @@ Result<std::vector<ListedHost>, Failure> read_host_list(const Context& context,
   }
   if (wanted.empty()) return std::move(*hosts);
   if (auto named = hosts_called(*hosts, wanted); !named.empty()) return named;
+  const Lookup known = look_up_name(context, wanted);
   std::erase_if(*hosts, [&](const ListedHost& host) {
-    return host.address != wanted && std::ranges::count(host.mesh_addresses, wanted) == 0;
+    const auto is_this = [&host](const Match& match) {
+      return match.is_host() && (match.host == host.nickname || match.host == host.name);
+    };
+    return host.address != wanted && std::ranges::count(host.mesh_addresses, wanted) == 0 &&
+           std::ranges::none_of(known.matches, is_this);
   });
   if (!hosts->empty()) return std::move(*hosts);
-  return Failure{"no host " + printable(wanted) + " belongs to this mesh; weave hosts lists them"};
+  return Failure{"no host " + printable(wanted) + " belongs to this mesh; " +
+                 (known.matches.empty() ? "weave hosts lists them" : known.text())};
 }
 
 void print_hosts(const Context& context, const std::vector<ListedHost>& hosts, bool details) {

@@ -13,6 +13,7 @@
 #include "router/cli/launch.h"
 #include "router/cli/secret_client.h"
 #include "router/cli/setup/dns_probe.h"
+#include "router/cli/setup/host_setup.h"
 #include "router/cli/systemd_unit.h"
 #include "router/cli/weaver_options.h"
 #include "router/config/joined_marker.h"
@@ -48,12 +49,8 @@ Result<std::string, Failure> configured(const std::string& path, const std::stri
 
 // A host without peers is its own quorum, so it only has to ask for the ring, and keeps one that it
 // already has. Configured peers may hold an election without this host, so it must not go ahead.
-Result<void, Failure> create_ring(Context context, const std::string& path) {
+Result<void, Failure> create_ring(const Context& context, const std::string& path) {
   const WeaverOptions file(path);
-  if (const auto weaver = find_weaver(context)) {
-    context.http_addr = flag_value(weaver->arguments, "--http-addr")
-                            .value_or(file.value("--http-addr").value_or(context.http_addr));
-  }
   const Api api(context);
   const auto targets = api.read({.target = "/status/targets"});
   if (!targets) return targets.error();
@@ -74,6 +71,7 @@ struct InitOptions {
   std::string key_file{kAdminKeyFile};
   ExistingKey existing_key = ExistingKey::keep_aside;
   std::string join_policy = "secret";
+  bool named = false;
 };
 
 Result<void, Failure> sign_join_policy(const Context& context, const InitOptions& options) {
@@ -127,13 +125,15 @@ ExitCode init_mesh(const Context& context, const InitOptions& options) {
     return context.fail("weaver is running, but cannot set the join policy: " + done.error().text +
                         ". Fix the problem, then run: " + set_policy + "; weave prime");
   }
-  if (const auto created = create_ring(context, path); !created) {
+  const Context local = with_local_weaver(context);
+  if (const auto created = create_ring(local, path); !created) {
     return context.fail("weaver is running, but cannot create the address ring: " +
                         created.error().text + ". Fix the problem, then run: weave prime");
   }
   warn_if_ufw_lacks_port(context);
+  const ExitCode code = options.named ? name_host(local) : ExitCode::done;
   context.err << "To add a host, run: weave invite\n";
-  return ExitCode::done;
+  return code;
 }
 
 Action declare_init(CLI::App& app) {
@@ -146,6 +146,7 @@ Action declare_init(CLI::App& app) {
                  "Who can join: secret (default), invited, or weave, which admits Weave hosts too")
       ->option_text("POLICY")
       ->check(CLI::IsMember({"weave", "secret", "invited"}));
+  add_named_option(app, options->named);
   return [options, key](const Context& context) {
     if (key->count() != 0) options->existing_key = ExistingKey::reuse;
     return init_mesh(context, *options);
@@ -162,7 +163,7 @@ std::vector<Command> init_commands() {
            {"[OPTIONS]",
             "Generates a password and the admin key, updates /etc/weave/weaver.conf, starts "
             "weaver, and creates the address ring. Add more hosts with `weave invite`.",
-            {"init"}}}};
+            {"init", "init --named"}}}};
 }
 
 }  // namespace weft::cli

@@ -18,6 +18,7 @@
 #include "router/cli/adopt_options.h"
 #include "router/cli/launch.h"
 #include "router/cli/secret_client.h"
+#include "router/cli/setup/host_setup.h"
 #include "router/cli/stored_invitations.h"
 #include "router/cli/systemd_unit.h"
 #include "router/cli/weaver_options.h"
@@ -208,6 +209,7 @@ class JoiningMarker {
 struct JoinOptions {
   std::string invitation, file;
   std::string http_proxy;
+  bool named = false;
 };
 
 // No message repeats the secret.
@@ -358,8 +360,11 @@ Action declare_join(CLI::App& app) {
   app.add_option("--http-proxy", options->http_proxy,
                  "Connect through http://[USER:PASSWORD@]HOST:PORT, now and after restarts")
       ->option_text("URL");
+  add_named_option(app, options->named);
   return [options](const Context& context) {
-    return join_mesh(context, *options);
+    const ExitCode code = join_mesh(context, *options);
+    // Only a member takes an address, and only a member knows which names are taken.
+    return code == ExitCode::done && options->named ? name_host(with_local_weaver(context)) : code;
   };
 }
 
@@ -374,7 +379,7 @@ Command join_command() {
            "Starts weaver if needed, and exits with status 0 once traffic passes. The host stays "
            "in the mesh across restarts and needs no password file. Joining the same mesh again "
            "changes nothing.",
-           {"join weft1-...@192.0.2.1", "join --file token",
+           {"join weft1-...@192.0.2.1", "join --named --file token",
             "join --http-proxy http://proxy:3128 weft1-...@vpn.example.com:443"}}};
 }
 

@@ -14,6 +14,7 @@
 #include "router/cli/revoke_command.h"
 #include "router/cli/secret_client.h"
 #include "router/cli/setup/dns_probe.h"
+#include "router/cli/setup/host_setup.h"
 #include "router/cli/stored_invitations.h"
 
 namespace weft::cli {
@@ -95,7 +96,8 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
   const std::size_t seconds = options.seconds.value_or(kInvitationTime.count());
   auto open = client.invite(secret, std::chrono::seconds(seconds));
   if (!open) return context.fail(open.error());
-  context.out << "weave join " << secret << "@" << address << std::endl;
+  context.out << "weave join " << (is_named_host(with_local_weaver(context)) ? "--named " : "")
+              << secret << "@" << address << std::endl;
   context.err << "Run this on the new host, as root, within " << seconds
               << " seconds. It works once. Waiting; press Ctrl-C to cancel the invitation.\n";
   if (options.address.empty()) context.err << private_address_hint(address);

@@ -11,8 +11,8 @@
 #include "base/text.h"
 #include "router/cli/addresses.h"
 #include "router/cli/command.h"
+#include "router/cli/lookup.h"
 #include "router/cli/names.h"
-#include "router/cli/target.h"
 #include "router/client/daemon_client.h"
 #include "router/host/linux/pod_link.h"
 
@@ -55,7 +55,7 @@ Result<NameCommand, ExitCode> parse_names(const Context& context, const NameOpti
     context.err << "weave: specify a container, or a DNS name with -h NAME\n";
     return ExitCode::usage;
   }
-  auto target = find_target(others.front());
+  auto target = find_container(context, others.front());
   if (!target) return context.fail(target.error());
   out.container = std::move(*target);
   return out;
@@ -91,6 +91,10 @@ ExitCode add_names(const Context& context, const NameOptions& options) {
     auto found = addresses_of(*command->container, options.bridge);
     if (!found) return context.fail(found.error());
     command->addresses = std::move(*found);
+  }
+  if (name->starts_with("*.")) {
+    context.err << "weave: DNS in the mesh has no wildcards, so this name matches no other; "
+                   "register each name by itself\n";
   }
   const std::string container =
       command->container ? command->container->ident : std::string(kExternalOwner);
@@ -154,7 +158,11 @@ ExitCode look_up(const Context& context, const std::string& name) {
   if (!opened) return context.fail(opened.error());
   const auto whole = opened->whole(name);
   std::set<std::string> addresses;
-  if (whole) {
+  const Lookup known = look_up_name(context, name);
+  if (!known.matches.empty() && known.matches.front().kind == "host-name") {
+    for (const IpAddr& address : known.matches.front().addresses)
+      addresses.insert(address.text());
+  } else if (whole) {
     auto answer = api.ask({.target = "/name?fqdn=" + percent_encode(*whole), .wants_json = true});
     if (!answer) return context.fail(answer.error());
     const auto entries = parse_json(*answer);
@@ -164,6 +172,7 @@ ExitCode look_up(const Context& context, const std::string& name) {
       if (entry.value("Tombstone", 0LL) == 0) addresses.insert(entry.value("Addr", ""));
     }
   }
+  if (addresses.empty() && !known.matches.empty()) context.err << "weave: " << known.text() << "\n";
   if (context.json) {
     context.out << dump_json(nlohmann::json{{"addresses", addresses}}, 4) << "\n";
     return ExitCode::done;

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "router/cli/addresses.h"
 #include "router/cli/command.h"
+#include "router/cli/lookup.h"
 #include "router/cli/names.h"
 #include "router/cli/ps.h"
 #include "router/cli/target.h"
@@ -65,7 +66,7 @@ Result<PodCommand, ExitCode> parse(const Context& context, const PodOptions& opt
                 << (names.empty() ? "" : ", not " + join(names, " and ")) << "\n";
     return ExitCode::usage;
   }
-  auto target = find_target(names.front());
+  auto target = find_container(context, names.front());
   if (!target) return context.fail(target.error());
   out.target = *target;
   return out;

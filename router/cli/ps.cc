@@ -194,6 +194,7 @@ void add_dns_names(const Context& context, std::vector<PodRow>& rows) {
   }
   for (PodRow& row : rows) {
     std::vector<std::string>& all = row.names.emplace();
+    if (row.ident == kDockerIdent) continue;  // a block, not its first address
     for (const IpNet& address : row.addresses) {
       for (const std::string& name : known[address.addr()])
         if (std::ranges::find(all, name) == all.end()) all.push_back(name);

@@ -14,6 +14,7 @@
 #include "gossip/trust/drafts.h"
 #include "gossip/trust/rules.h"
 #include "gossip/trust/token.h"
+#include "router/cli/setup/host_setup.h"
 #include "router/cli/text_table.h"
 
 namespace weft::cli {
@@ -78,11 +79,14 @@ Result<void, Failure> make_replacement(const HostProgress& host, trust::Roster& 
 
 void print_invitation_advice(const Context& context, const InviteOptions& options,
                              const SecretProgress& progress, const ConfigState& state) {
+  const std::string command =
+      is_named_host(with_local_weaver(context)) ? "weave join --named" : "weave join";
   if (options.reusable) {
-    context.err << "On each new host, run: weave join --file FILE, or weave join TOKEN\n";
+    context.err << "On each new host, run: " << command << " --file FILE, or " << command
+                << " TOKEN\n";
     if (options.address.empty()) context.err << private_address_hint(progress.address);
   } else {
-    context.err << "It works once. On the new host, run: weave join TOKEN\n";
+    context.err << "It works once. On the new host, run: " << command << " TOKEN\n";
     if (options.address.empty()) {
       context.err << "The members dial it at the old host's address. If it has another, run weave "
                      "connect NEW_ADDRESS on a member, or add @HOST to the token, with a member "

@@ -92,6 +92,24 @@ std::map<std::string, std::string> container_names() {
   return out;
 }
 
+std::vector<PodTarget> compose_containers(const std::string& service, Duration engine_timeout) {
+  std::vector<PodTarget> out;
+  for (const char* engine : {"podman", "docker"}) {
+    const auto program = process::find_program(process::path_folders(), engine);
+    if (!program || !out.empty()) continue;
+    const auto end = process::run_child(
+        {.program = *program,
+         .arguments = {"ps", "-q", "--filter", "label=com.docker.compose.service=" + service},
+         .timeout = engine_timeout});
+    if (!end || end->exit_code != 0) continue;
+    for (const std::string_view id : split(trim(end->out), '\n')) {
+      auto found = id.empty() ? std::nullopt : by_engine(engine, std::string(id), engine_timeout);
+      if (found) out.push_back(std::move(*found));
+    }
+  }
+  return out;
+}
+
 std::vector<std::string> owners_of(const PodTarget& target) {
   return {target.ident, target.ident + ":ethwe"};
 }

@@ -25,9 +25,13 @@ struct PodTarget {
 // it is another owner.
 std::vector<std::string> owners_of(const PodTarget& target);
 
-// The error text lists what was tried.
+inline constexpr Duration kEngineTimeout = std::chrono::seconds(20);
+
+// By its own name only; commands use lookup.h. The error text lists what was tried.
 Result<PodTarget, Failure> find_target(const std::string& text,
-                                       Duration engine_timeout = std::chrono::seconds(20));
+                                       Duration engine_timeout = kEngineTimeout);
+// The running containers of a Compose service, in any project.
+std::vector<PodTarget> compose_containers(const std::string& service, Duration engine_timeout);
 
 // The running containers of podman and docker: names by IDs. Without an engine there are none.
 std::map<std::string, std::string> container_names();

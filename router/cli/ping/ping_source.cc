@@ -16,44 +16,17 @@
 #include "base/printable.h"
 #include "base/text.h"
 #include "router/cli/api.h"
-#include "router/cli/target.h"
-#include "router/dns/core/domain_name.h"
-#include "router/host/linux/addr.h"
-#include "router/host/linux/addresses_in_use.h"
-#include "router/host/linux/link.h"
+#include "router/cli/lookup.h"
 #include "router/io/http_client.h"
 
 namespace weft::cli {
 namespace {
 
 constexpr std::chrono::seconds kLookupTimeout{2};
-constexpr std::chrono::seconds kEngineTimeout{4};
+constexpr std::chrono::seconds kSourceEngineTimeout{4};
+// Lists of blocked domains make /etc/hosts large.
+constexpr std::size_t kEtcFileMax = std::size_t{64} << 20U;
 constexpr std::size_t kFallbackServers = 2;  // the C libraries ignore any others
-constexpr const char* kOwnNamespace = "/proc/self/ns/net";
-
-std::optional<std::string> namespace_with(const IpAddr& address) {
-  const auto has_it = [&address](const std::string& path) {
-    const auto ns = linux_net::NetNs::open(path);
-    if (!ns) return false;
-    auto nl = linux_net::Netlink::open(*ns);
-    if (!nl) return false;
-    const auto all = linux_net::list_addrs(*nl);
-    return all && std::ranges::any_of(*all, [&address](const linux_net::IfAddr& one) {
-             return one.address.addr() == address;
-           });
-  };
-  if (has_it(kOwnNamespace)) return kOwnNamespace;
-  auto host = linux_net::Netlink::open();
-  std::optional<std::string> found;
-  linux_net::visit_namespaces([&](const std::string& path) {
-    if (found || !host || !has_it(path)) return;
-    // Only a namespace that an interface of this one leads to has a number here.
-    const auto ns = linux_net::NetNs::open(path);
-    const auto number = ns ? linux_net::namespace_number(*host, *ns) : ns.error();
-    if (number && *number) found = path;
-  });
-  return found;
-}
 
 bool is_pod_name(const std::string& text) {
   std::error_code error;
@@ -77,12 +50,27 @@ Result<std::string, Failure> source_namespace(const Context& context, const std:
   if (is_pod_name(text)) return namespace_of_pod(context, text);
   if (const auto address = IpAddr::parse(text)) {
     if (auto path = namespace_with(*address)) return std::move(*path);
-    return Failure{"no container on this host has " + text + "; weave ping " + text +
-                   " names the host on which to run this command"};
+    const Lookup known = look_up_name(context, text);
+    return Failure{"no container on this host has " + text +
+                   (known.matches.empty() ? "" : "; " + known.text())};
   }
-  const auto target = find_target(text, kEngineTimeout);
-  if (!target) return target.error();
-  return target->netns;
+  const auto all = find_containers(context, text, kSourceEngineTimeout);
+  if (all) {
+    if (all->size() > 1) {
+      context.err << "weave: " << printable(text) << " stands for " << all->size()
+                  << " containers of this host; testing from " << printable(all->front().name)
+                  << "\n";
+    }
+    return all->front().netns;
+  }
+  for (const Match& match : look_up_name(context, text).matches) {
+    if (match.is_here && match.is_host()) return std::string(kOwnNamespace);
+    if (match.is_host() && !match.is_offline)
+      return Failure{match.text + "; run this command there"};
+    const auto path = match.addresses.empty() ? std::nullopt : namespace_with(match.addresses[0]);
+    if (match.is_here && path) return *path;
+  }
+  return all.error();
 }
 
 // A container's symbolic links must not lead out of it, and its devices must not be opened.
@@ -93,7 +81,7 @@ std::optional<std::string> file_in_root(const std::string& root, const std::stri
       static_cast<int>(::syscall(SYS_openat2, directory.value(), path.c_str(), &how, sizeof how)));
   struct stat info {};
   if (::fstat(file.value(), &info) != 0 || !S_ISREG(info.st_mode)) return std::nullopt;
-  return os::text_or_empty("/proc/self/fd/" + std::to_string(file.value()));
+  return os::text_or_empty("/proc/self/fd/" + std::to_string(file.value()), kEtcFileMax);
 }
 
 std::optional<std::string> etc_file_of(const PingSource& source, const std::string& name) {
@@ -102,7 +90,7 @@ std::optional<std::string> etc_file_of(const PingSource& source, const std::stri
     return file_in_root(path.parent_path().parent_path() / "root", "/etc/" + name);
   const std::filesystem::path file = "/etc/netns" / path.filename() / name;
   if (::access(file.c_str(), R_OK) != 0) return std::nullopt;
-  return os::text_or_empty(file);
+  return os::text_or_empty(file, kEtcFileMax);
 }
 
 Resolver parse_resolver(const std::string& text) {
@@ -163,15 +151,9 @@ std::optional<bool> mesh_knows(const Context& context, const std::string& name) 
   const Api api(context);
   const auto domain = api.ask({.target = "/domain", .timeout = kLookupTimeout});
   if (!domain) return domain.error().status == 0 ? std::nullopt : std::optional(false);
-  std::string whole = dns::lower_case(dns::with_dot(name));
-  if (!dns::is_below(whole, trim(*domain))) whole += trim(*domain);
-  const auto answer = api.ask({.target = "/name?fqdn=" + percent_encode(whole),
-                               .wants_json = true,
-                               .timeout = kLookupTimeout});
-  const nlohmann::json entries = parse_json(answer ? *answer : "");
-  return entries.is_array() && std::any_of(entries.begin(), entries.end(), [](const auto& entry) {
-           return entry.is_object() && entry.value("Tombstone", 0LL) == 0;
-         });
+  return std::ranges::any_of(look_up_name(context, name).matches, [](const Match& match) {
+    return match.kind != "host" && !match.addresses.empty();
+  });
 }
 
 Result<Resolver, Failure> resolver_of(const Context& context, const PingSource& source) {

@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/cli/ping/rule_notes.h"
 
-#include <algorithm>
-#include <array>
-
 #include "base/http/http_text.h"
-#include "base/plain_word.h"
 #include "base/printable.h"
 #include "base/text.h"
 #include "router/cli/api.h"
+#include "router/cli/setup/firewall_remedy.h"
 #include "router/host/linux/policy_tables.h"
 #include "router/host/process/child.h"
 #include "router/io/http_client.h"
@@ -17,17 +14,6 @@ namespace weft::cli {
 namespace {
 
 constexpr std::chrono::milliseconds kListingTimeout{1200};
-
-bool has_plain_names(const trace::Rule& rule) {
-  return is_plain_word(rule.family) && is_plain_word(rule.table) && is_plain_word(rule.chain);
-}
-
-// Empty unless the table is one of iptables.
-std::string iptables_of(const trace::Rule& rule) {
-  constexpr std::array<std::string_view, 5> kTables{"filter", "nat", "mangle", "raw", "security"};
-  if (std::ranges::count(kTables, rule.table) == 0) return "";
-  return rule.family == "ip" ? "iptables-nft" : rule.family == "ip6" ? "ip6tables-nft" : "";
-}
 
 std::string output_of(const std::string& name, std::vector<std::string> arguments) {
   const auto program = process::find_program(process::path_folders(), name);
@@ -58,8 +44,8 @@ std::string policy_answer(const Context& context, const LocatedLoss& loss) {
 std::string rule_source_text(const trace::Rule& rule) {
   if (rule.number == 0 || !has_plain_names(rule)) return "";
   if (const std::string iptables = iptables_of(rule); !iptables.empty()) {
-    const std::string line =
-        output_of(iptables, {"-t", rule.table, "-S", rule.chain, std::to_string(rule.number)});
+    const std::string line = output_of(
+        iptables + "-nft", {"-t", rule.table, "-S", rule.chain, std::to_string(rule.number)});
     if (line.starts_with("-A ")) return printable(trim(line));
   }
   const std::string listing =

@@ -78,12 +78,12 @@ Result<void, Failure> check_other_networks(const Context& context, const DockerC
                    "or undo this and run: weave setup docker --keep-dns\n";
   }
   const auto probe = other_bridge(docker, bridge, server);
-  const auto answered = probe ? probe_dns(*probe) : Result<bool>(true);
-  if (!answered || *answered) return {};
-  return Failure{"this host's firewall drops DNS queries from Docker's containers to " +
-                 server.text() +
-                 ", so all their lookups would be slow. Allow them, then run this again: " +
-                 firewall_rule_for(server.text())};
+  if (!probe) return {};
+  const auto remedy = probe_dns(*probe);
+  if (!remedy || !*remedy) return {};
+  return Failure{
+      "this host's firewall drops DNS queries from Docker's containers to " + server.text() +
+      ", so all their lookups would be slow. Allow them, then run this again: " + **remedy};
 }
 
 Result<void, Failure> check_ipv6_forwarding() {

@@ -10,6 +10,7 @@
 #include "router/cli/setup/docker_config.h"
 #include "router/cli/setup/docker_info.h"
 #include "router/cli/setup/firewalld.h"
+#include "router/cli/setup/host_setup.h"
 #include "router/cli/setup/runtime_setup.h"
 #include "router/cli/weaver_options.h"
 #include "router/client/host_servers.h"
@@ -324,6 +325,7 @@ void DockerPreparation::print_result() const {
   }
   say("Docker assigns container addresses from " + info_.block +
       (as_default_ ? "." : ": docker run --network weave --name NAME IMAGE"));
+  if (options_.says_reachable) say(reachability_notice(context_));
   if (options_.keep_dns) say("To resolve containers on other hosts, add: $(weave dns-args)");
   if (restart_) {
     say(std::string("Restart Docker to apply the settings: ") +

@@ -10,11 +10,12 @@
 namespace weft::cli {
 
 struct DockerOptions {
-  unsigned size = 0;         // prefix length of the block; 0: that which is there, or 24
-  bool as_default = false;   // all containers, not only those of --network weave
-  bool keep_dns = false;     // leave Docker's DNS settings as they are
-  std::string fallback_dns;  // for a host whose own servers no container reaches
-  bool print = false;        // say what would be done
+  unsigned size = 0;           // prefix length of the block; 0: that which is there, or 24
+  bool as_default = false;     // all containers, not only those of --network weave
+  bool keep_dns = false;       // leave Docker's DNS settings as they are
+  std::string fallback_dns;    // for a host whose own servers no container reaches
+  bool print = false;          // say what would be done
+  bool says_reachable = true;  // false: the caller does
 };
 
 ExitCode set_up_docker(const Context& context, const DockerOptions& options);

@@ -2,16 +2,15 @@
 // weave setup: prepares this host once. Each part says what it does, and changes nothing if that is
 // done.
 #include <memory>
+#include <sstream>
 
 #include <CLI/CLI.hpp>
 
-#include "base/json/dump.h"
-#include "base/json/json.h"
-#include "base/text.h"
 #include "router/cli/api.h"
 #include "router/cli/command.h"
 #include "router/cli/names.h"
 #include "router/cli/setup/docker_setup.h"
+#include "router/cli/setup/host_setup.h"
 #include "router/cli/setup/runtime_setup.h"
 #include "router/host/process/child.h"
 
@@ -19,58 +18,15 @@ namespace weft::cli {
 
 namespace {
 
-// Until the mesh has agreed on its addresses.
-constexpr Duration kSetupPatience = std::chrono::minutes(5);
-
 struct SetupOptions {
   std::string part;
   DockerOptions docker;
   bool remove = false;
+  bool named = false;
 };
 
 void say(const Context& context, const std::string& what) {
   if (!context.json) context.out << what << "\n";
-}
-
-// Where containers find names now; a Failure: nowhere.
-Result<std::string, Failure> server_of(const Api& api) {
-  auto answer = api.ask({.target = "/dns-address"});
-  if (answer) *answer = std::string(trim(*answer));
-  return answer;
-}
-
-ExitCode remove_dns(const Context& context, const Api& api) {
-  const auto answer = api.ask({.method = "DELETE", .target = "/dns"});
-  if (!answer) return context.fail(answer.error());
-  if (const auto still = server_of(api)) {
-    context.err << "weave: DNS is still served at " << *still
-                << ", because weaver was started with --dns: see /etc/weave/weaver.conf\n";
-    return ExitCode::done;
-  }
-  say(context, "This host no longer serves DNS.");
-  return ExitCode::done;
-}
-
-ExitCode set_up_dns(const Context& context, const Api& api, const std::string& domain) {
-  const auto answer = api.await(
-      {.method = "PUT", .target = "/dns", .form = {{"host", "true"}}, .timeout = kSetupPatience});
-  const auto server = server_of(api);
-  if (!server) return context.fail(answer ? server.error() : answer.error());
-  const std::string& at = *server;
-  if (context.json) {
-    context.out << dump_json(nlohmann::json{{"server", at}, {"host", answer.has_value()}}, 4)
-                << "\n";
-  }
-  say(context, "Containers can resolve names in " + domain + " at " + at + ", port 53.");
-  if (answer) {
-    say(context, "This host's resolver uses it too.");
-  } else {
-    context.err << "weave: " << answer.error().text
-                << "\nConfigure this host's resolver to forward " << domain << " to " << at
-                << "; for dnsmasq: server=/" << domain.substr(0, domain.size() - 1) << "/" << at
-                << "\n";
-  }
-  return ExitCode::done;
 }
 
 struct Runtime {
@@ -126,7 +82,7 @@ ExitCode set_up(const Context& context, const SetupOptions& options) {
   if (!opened) return context.fail(opened.error());
   const std::string& domain = opened->domain();
   if (options.docker.print) {
-    const bool is_open = server_of(api).has_value();
+    const bool is_open = !dns_server_address(api).empty();
     if (options.remove) {
       say(context, "would close port 53 of the bridge, and run: resolvectl revert");
     } else {
@@ -137,11 +93,31 @@ ExitCode set_up(const Context& context, const SetupOptions& options) {
     }
     return ExitCode::done;
   }
-  if (options.remove) return remove_dns(context, api);
-  const ExitCode code = set_up_dns(context, api, domain);
+  if (options.remove) return remove_host_setup(context);
+  const ExitCode code = set_up_host(context, domain);
   if (options.part.empty()) suggest_runtimes(context, api);
   if (code == ExitCode::done) verify_host(context);
   return code;
+}
+
+// --named includes all of `weave setup host`, but not its warnings about containers.
+ExitCode set_up_named(const Context& context, const SetupOptions& options) {
+  const bool is_host_only = options.part.empty() || options.part == "host";
+  if (is_host_only && !options.docker.print && !has_docker_options(options.docker))
+    return name_host(context);
+  if (const ExitCode code = set_up(context, options); code != ExitCode::done) return code;
+  if (options.docker.print) {
+    say(context, "would give this host a DNS name, and a search domain for other hosts' names");
+    return ExitCode::done;
+  }
+  // The runtime's result is the command's one JSON document.
+  std::ostringstream unused;
+  return name_host({.out = context.json ? unused : context.out,
+                    .err = context.err,
+                    .variable = context.variable,
+                    .http_addr = context.http_addr,
+                    .status_addr = context.status_addr,
+                    .json = context.json});
 }
 
 Action declare_setup(CLI::App& app) {
@@ -166,9 +142,11 @@ Action declare_setup(CLI::App& app) {
       ->excludes(keep);
   app.add_flag("--print", options->docker.print,
                "Show what would change, without changing anything");
-  app.add_flag("--remove", options->remove, "Undo the setup");
+  add_named_option(app, options->named);
+  app.add_flag("--remove", options->remove, "Undo the setup")->excludes("--named");
   return [options](const Context& context) {
-    return set_up(context, *options);
+    options->docker.says_reachable = !options->named;
+    return options->named ? set_up_named(context, *options) : set_up(context, *options);
   };
 }
 
@@ -182,7 +160,7 @@ std::vector<Command> setup_commands() {
        declare_setup,
        {"[OPTIONS] [TARGET]",
         "Run it once per host. It prints each change, and is safe to repeat.",
-        {"setup", "setup docker --default", "setup podman --remove"}}},
+        {"setup", "setup --named", "setup docker --default", "setup podman --remove"}}},
   };
 }
 

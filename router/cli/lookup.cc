@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/cli/lookup.h"
+
+#include <algorithm>
+
+#include "base/http/http_text.h"
+#include "base/json/parse.h"
+#include "base/printable.h"
+#include "base/text.h"
+#include "router/cli/api.h"
+#include "router/host/linux/addr.h"
+#include "router/host/linux/addresses_in_use.h"
+#include "router/host/linux/link.h"
+
+namespace weft::cli {
+namespace {
+
+constexpr std::chrono::seconds kNameLookupTimeout{2};
+
+std::string first_few(std::vector<std::string> texts, std::string_view separator) {
+  constexpr std::size_t kShownMax = 4;
+  if (texts.size() <= kShownMax) return join(texts, separator);
+  const std::size_t rest = texts.size() - kShownMax;
+  texts.resize(kShownMax);
+  return join(texts, separator) + " (and " + std::to_string(rest) + " more)";
+}
+
+std::vector<std::string> strings_at(const nlohmann::json& object, const char* key) {
+  std::vector<std::string> out;
+  for (const nlohmann::json& one : object.value(key, nlohmann::json::array())) {
+    if (one.is_string()) out.push_back(printable(one.get<std::string>()));
+  }
+  return out;
+}
+
+Match parse_match(const nlohmann::json& object) {
+  Match out{.kind = object.value("kind", ""),
+            .host = printable(object.value("host", "")),
+            .container = printable(object.value("container", "")),
+            .text = printable(object.value("text", "")),
+            .is_here = object.value("here", false),
+            .is_offline = object.value("offline", false)};
+  for (const std::string& text : strings_at(object, "addresses")) {
+    if (const auto address = IpAddr::parse(text)) out.addresses.push_back(*address);
+  }
+  return out;
+}
+
+// Only a runtime leads to the container's own files, so it is asked first.
+std::optional<PodTarget> local_container(const Match& match, Duration engine_timeout) {
+  if (!match.is_here || match.kind != "container" || match.addresses.empty()) return std::nullopt;
+  if (auto known = find_target(match.container, engine_timeout)) return std::move(*known);
+  const auto path = namespace_with(match.addresses.front());
+  if (auto found = find_target(path.value_or(""))) return std::move(*found);
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::string Lookup::text() const {
+  std::vector<std::string> texts;
+  for (const Match& match : matches) {
+    if (std::ranges::count(texts, match.text) == 0) texts.push_back(match.text);
+  }
+  return first_few(std::move(texts), "; ");
+}
+
+std::string Lookup::offline_note() const {
+  if (offline_hosts.empty()) return "";
+  return "; names on offline hosts do not resolve, and " + first_few(offline_hosts, ", ") +
+         (offline_hosts.size() == 1 ? " is offline" : " are offline");
+}
+
+const Match* Lookup::only_offline() const {
+  const bool is_offline = !matches.empty() && std::ranges::all_of(matches, &Match::is_offline);
+  return is_offline ? &matches.front() : nullptr;
+}
+
+Lookup look_up_name(const Context& context, const std::string& name) {
+  const auto body = Api(context).ask(
+      {.target = "/lookup?name=" + percent_encode(name), .timeout = kNameLookupTimeout});
+  const nlohmann::json answer = parse_json(body ? *body : "");
+  if (!answer.is_object()) return {};
+  Lookup out{.offline_hosts = strings_at(answer, "offlineHosts")};
+  for (const nlohmann::json& one : answer.value("matches", nlohmann::json::array())) {
+    if (one.is_object()) out.matches.push_back(parse_match(one));
+  }
+  return out;
+}
+
+std::optional<std::string> namespace_with(const IpAddr& address) {
+  const auto has_it = [&address](const std::string& path) {
+    const auto ns = linux_net::NetNs::open(path);
+    if (!ns) return false;
+    auto nl = linux_net::Netlink::open(*ns);
+    if (!nl) return false;
+    const auto all = linux_net::list_addrs(*nl);
+    return all && std::ranges::any_of(*all, [&address](const linux_net::IfAddr& one) {
+             return one.address.addr() == address;
+           });
+  };
+  if (has_it(kOwnNamespace)) return kOwnNamespace;
+  auto host = linux_net::Netlink::open();
+  std::optional<std::string> found;
+  linux_net::visit_namespaces([&](const std::string& path) {
+    if (found || !host || !has_it(path)) return;
+    // Only a namespace that an interface of this one leads to has a number here.
+    const auto ns = linux_net::NetNs::open(path);
+    const auto number = ns ? linux_net::namespace_number(*host, *ns) : ns.error();
+    if (number && *number) found = path;
+  });
+  return found;
+}
+
+Result<std::vector<PodTarget>, Failure> find_containers(const Context& context,
+                                                        const std::string& name,
+                                                        Duration engine_timeout) {
+  auto own = find_target(name, engine_timeout);
+  if (own) return std::vector{std::move(*own)};
+  if (name.empty() || name.find('/') != std::string::npos) return own.error();
+  const Lookup known = look_up_name(context, name);
+  std::vector<PodTarget> out;
+  for (const Match& match : known.matches) {
+    if (auto found = local_container(match, engine_timeout)) out.push_back(std::move(*found));
+  }
+  if (out.empty()) out = compose_containers(name, engine_timeout);
+  if (!out.empty()) return out;
+  if (known.matches.empty()) return Failure{own.error().text + known.offline_note()};
+  const bool is_elsewhere = std::ranges::any_of(known.matches, [](const Match& match) {
+    return match.kind == "container" && !match.is_here && !match.is_offline;
+  });
+  return Failure{known.text() + (is_elsewhere ? "; run this command there"
+                                              : "; this command needs a container of this host")};
+}
+
+Result<PodTarget, Failure> find_container(const Context& context, const std::string& name) {
+  auto all = find_containers(context, name);
+  if (!all) return all.error();
+  if (all->size() == 1) return std::move(all->front());
+  std::vector<std::string> names;
+  for (const PodTarget& one : *all)
+    names.push_back(printable(one.name.empty() ? one.netns : one.name));
+  return Failure{printable(name) + " stands for several containers of this host; name one: " +
+                 first_few(std::move(names), ", ")};
+}
+
+}  // namespace weft::cli

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+// What a name on the command line stands for. weaver knows the mesh's hosts, containers and
+// addresses; the runtimes of this host know the containers that are not in the mesh.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ip_addr.h"
+#include "router/cli/context.h"
+#include "router/cli/target.h"
+
+namespace weft::cli {
+
+// An element of GET /lookup (docs/reference/http-api.md). All texts are printable.
+struct Match {
+  std::string kind, host, container, text;
+  bool is_here = false, is_offline = false;
+  std::vector<IpAddr> addresses{};
+
+  bool is_host() const { return kind == "host" || kind == "host-name"; }
+};
+
+struct Lookup {
+  std::vector<Match> matches{};
+  std::vector<std::string> offline_hosts{};
+
+  // "web is on h2; web is on h3"
+  std::string text() const;
+  // For a name without a match: a clause that begins with "; ", or nothing if all hosts are online.
+  std::string offline_note() const;
+  // Null unless the name has matches, and all of them are offline.
+  const Match* only_offline() const;
+};
+
+// Empty if weaver does not answer.
+Lookup look_up_name(const Context& context, const std::string& name);
+
+inline constexpr const char* kOwnNamespace = "/proc/self/ns/net";
+
+// The network namespace of this host, or of one of its containers, that has the address.
+std::optional<std::string> namespace_with(const IpAddr& address);
+
+// The running containers of this host that `name` stands for, at least one. A container's own name,
+// a process ID or a namespace comes before any alias or Compose service.
+Result<std::vector<PodTarget>, Failure> find_containers(const Context& context,
+                                                        const std::string& name,
+                                                        Duration engine_timeout = kEngineTimeout);
+// Fails if there are several.
+Result<PodTarget, Failure> find_container(const Context& context, const std::string& name);
+
+}  // namespace weft::cli
