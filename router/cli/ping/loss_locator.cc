@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <csignal>
 #include <map>
+#include <set>
 #include <thread>
 
 #include "router/host/linux/link.h"
@@ -18,7 +19,9 @@ using trace::TraceState;
 constexpr Duration kTracedWait = std::chrono::milliseconds(400);
 // A Service may choose another backend each time, so one success does not end the search.
 constexpr std::uint8_t kAttemptsMax = 40;
-constexpr int kRepeatsNeeded = 4;  // of a tentative finding
+constexpr int kRepeatsNeeded = 4;                           // of a tentative finding
+constexpr int kDropsNeeded = 3;                             // of one backend's requests
+constexpr Duration kTimeForSize = std::chrono::seconds(5);  // is left to the next step
 constexpr int kBusyTries = 6;
 constexpr std::array kEndingSignals{SIGINT, SIGTERM, SIGHUP};
 
@@ -82,6 +85,34 @@ class Locator {
          (has_worked ? "some attempts fail, but too few did under the trace"
                      : "the attempts fail, and the time ran out before the trace was sure") +
              last}};
+  }
+
+  // Random loss hits all backends alike, so one that has answered is not blamed.
+  std::optional<LocatedLoss> dropped_backend(int connections) {
+    if (!open()) return std::nullopt;
+    const trace::FlowSpec spec = flow_.spec();
+    std::map<Endpoint, int> drops;
+    std::set<Endpoint> working;
+    for (int i = 0; i < connections && mesh_.time_left() > kTimeForSize && !HeldSignals::any();
+         ++i) {
+      auto fresh = linux_net::run_in(source_.ns, [&spec] { return trace::TestFlow::open(spec); });
+      if (!fresh) break;
+      flow_ = std::move(*fresh);
+      send();
+      auto seen = gather_here();
+      if (!seen) break;
+      const trace::Passage& request = seen->near.request;
+      const Endpoint backend = request.packet.destination;
+      if (request.fate == trace::Fate::unseen || backend == Endpoint{probe_.target, spec.port})
+        break;
+      if (request.fate != trace::Fate::dropped) working.insert(backend);
+      if (working.contains(backend) || ++drops[backend] < kDropsNeeded) continue;
+      seen->target_in_mesh = !mesh_.host_with(probe_.target).name.empty();
+      LocatedLoss loss{judge(*seen), probe_, flow_.client(), backend};
+      loss.finding.problem.insert(0, "repeated requests reach another backend, but ");
+      return loss;
+    }
+    return std::nullopt;
   }
 
   // Of a flow that has not been sent yet.
@@ -222,6 +253,12 @@ Result<LocatedLoss> locate_loss(TraceClient& mesh, const PingSource& source,
   if (const auto rule = find_source_rule(mesh, source, flow.spec()))
     loss->finding.problem += ", in " + rule->text() + " on " + mesh.self().label;
   return loss;
+}
+
+std::optional<LocatedLoss> find_dropped_backend(TraceClient& mesh, const PingSource& source,
+                                                const trace::FlowSpec& spec, int connections) {
+  auto flow = linux_net::run_in(source.ns, [&spec] { return trace::TestFlow::open(spec); });
+  return flow ? Locator(mesh, source, *flow).dropped_backend(connections) : std::nullopt;
 }
 
 }  // namespace weft::cli

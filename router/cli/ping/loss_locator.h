@@ -16,4 +16,9 @@ struct LocatedLoss {
 
 Result<LocatedLoss> locate_loss(TraceClient& mesh, const PingSource& source, trace::TestFlow& flow);
 
+// A repeated request may be given to another backend, which hides one whose requests this host
+// drops. This traces the first requests of new connections. Nothing: no such backend was found.
+std::optional<LocatedLoss> find_dropped_backend(TraceClient& mesh, const PingSource& source,
+                                                const trace::FlowSpec& spec, int connections);
+
 }  // namespace weft::cli

@@ -6,6 +6,7 @@
 
 #include "base/private_address.h"
 #include "base/text.h"
+#include "router/cli/ping/name_verdict.h"
 #include "router/dns/core/domain_name.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/link.h"
@@ -25,6 +26,8 @@ constexpr Duration kReplyWait = std::chrono::milliseconds(300);
 constexpr Duration kDuplicateWait = std::chrono::milliseconds(200);
 constexpr std::size_t kAddressesTested = 4;  // of one name
 constexpr std::uint16_t kDnsServerPort = 53;
+constexpr int kBackendTriesPerFlow = 8;
+constexpr std::size_t kSmallPaddedSyn = 576;  // fits every path
 
 struct Way {
   IpAddr target;
@@ -54,7 +57,7 @@ class Steps {
 
  private:
   bool pass(const std::string& text) const {
-    test_.on_passed(step_, text);
+    test_.on_step(step_, StepState::ok, text);
     return true;
   }
   bool fail(Place place, std::string problem, const std::string& host = "") {
@@ -132,8 +135,41 @@ class Steps {
                failed_->loss.finding.problem + ")");
       return;
     }
+    // Without an answer, a cause on the way to the server comes first.
+    const bool has_reached_server = has_dns_answer_ || failed_->loss.finding.place == Place::target;
+    trace::Finding by_hosts = failed_->loss.finding;
+    const bool is_offline = explain_by_hosts(test_.context, test_.target.name, by_hosts);
+    if (has_reached_server && (is_offline || !server_failed_)) failed_->loss.finding = by_hosts;
+    if (has_reached_server && is_offline) return;
+    const bool lacks_answer = !has_dns_answer_ || server_failed_;
+    if (!known.value_or(false) && lacks_answer && explain_upstream(resolver)) return;
     compare_with_mesh_dns(resolver);
     if (known.value_or(false)) blame_missing_network();
+  }
+
+  // If Weft's server answers for its own domain but not for this name, it waits for another one.
+  bool explain_upstream(const Resolver& own) {
+    const auto mesh = mesh_resolver(test_.context);
+    if (!mesh || failed_->loss.finding.rule || mesh->search.domains.empty() ||
+        (own.server != mesh->server && !own.server->loopback()))
+      return false;
+    const auto way = linux_net::find_next_hop(nl_, {.to = *mesh->server});
+    if (!way || !way->source) return false;
+    const auto answers = [&](const std::string& name) {
+      trace::FlowSpec spec{.probe = {ProbeKind::datagram, 0, *mesh->server},
+                           .source = *way->source,
+                           .port = kDnsServerPort,
+                           .query = trace::write_dns_query(static_cast<std::uint16_t>(rng_.next()),
+                                                           dns::with_dot(name), Family::ipv4)};
+      Flows flows;
+      if (!open(std::move(spec), flows)) return false;
+      send(flows, kSendsMax / 2);
+      return !trace::parse_dns_answer(flows.front().answer()).failed;
+    };
+    if (!answers(mesh->search.domains.front()) || answers(test_.target.name)) return false;
+    blame_upstream(test_.context, test_.target.name, *way->source, test_.mesh.self().label,
+                   failed_->loss.finding);
+    return failed_->loss.finding.place == Place::outside;
   }
 
   std::string dns_origin() const {
@@ -228,7 +264,9 @@ class Steps {
          (way->hop.address == target ? "" : " via " + way->hop.address.text()));
     step_ = "neighbor";
     const auto neighbor = resolve_next_hop(*way);
-    return neighbor && pass(*neighbor) && reach(*way) && size(*way);
+    if (!neighbor) return false;
+    neighbor->empty() ? skip("it is not needed on " + way->link.name) : pass(*neighbor);
+    return reach(*way) && size(*way);
   }
 
   std::optional<Way> route_to(const IpAddr& target) {
@@ -241,9 +279,9 @@ class Steps {
     return std::nullopt;
   }
 
-  // Returns the step's text.
+  // Returns the step's text, which is empty if the interface has no neighbors.
   std::optional<std::string> resolve_next_hop(const Way& way) {
-    if (way.hop.local || way.link.mac.value == 0) return "not needed on " + way.link.name;
+    if (way.hop.local || way.link.mac.value == 0) return "";
     const std::string hop = way.hop.address.text();
     Flows flows;
     if (!open(spec_for({way.hop.address, way.hop, way.link}, ProbeKind::neighbor), flows) ||
@@ -287,38 +325,54 @@ class Steps {
       if (!open(spec_for(way, is_tcp ? ProbeKind::syn : ProbeKind::echo), flows)) return false;
     }
     const std::string count = std::to_string(test_.count);
-    return succeed(way, flows) &&
-           pass(count + " of " + count + (is_tcp ? " TCP connections" : " pings") +
+    if (!succeed(way, flows)) return false;
+    if (retries_ != 0 && is_tcp) {
+      if (auto loss = find_dropped_backend(test_.mesh, test_.source, spec_for(way, ProbeKind::syn),
+                                           kBackendTriesPerFlow * test_.count)) {
+        failed_ = {step_, std::move(*loss)};
+        return false;
+      }
+    }
+    segment_max_ = flows.front().segment_max();
+    return pass(count + " of " + count + (is_tcp ? " TCP connections" : " pings") +
                 " are answered" +
                 (retries_ == 0 ? "" : "; late or lost requests: " + std::to_string(retries_)));
   }
 
   bool size(const Way& way) {
     step_ = "size";
-    if (way.hop.local) return pass("not needed on " + way.link.name);
+    if (way.hop.local) return skip("it is not needed on " + way.link.name);
     Flows small, flows;
     if (!open(spec_for(way, ProbeKind::echo), small)) return false;
     if (test_.target.port != 0) send(small, 2);
     const auto add = [&](ProbeKind kind) {
       trace::FlowSpec spec = spec_for(way, kind);
       spec.full_size = true;
+      // A router that clamps the MSS makes a smaller path work for TCP.
+      if (kind == ProbeKind::syn && !is_in_mesh(way.target) && !is_private_address(way.target))
+        spec.size_max = segment_max_;
       return open(std::move(spec), flows);
     };
     const bool pings = test_.target.port == 0 || small.front().works();
     // A padded SYN passes policies, and follows a Service. Outside, some firewalls drop it.
-    const bool pads = test_.target.port != 0 &&
-                      (is_in_mesh(way.target) || (!pings && is_private_address(way.target)));
+    const bool pads = test_.target.port != 0 && (is_in_mesh(way.target) || !pings);
     if ((pings && !add(ProbeKind::echo)) || (pads && !add(ProbeKind::syn))) return false;
-    const bool passes = !flows.empty() && succeed(way, flows);
-    const std::string mtu = flows.empty() ? "" : std::to_string(flows.front().size());
+    const bool passes = succeed(way, flows);
+    const std::string mtu = std::to_string(flows.front().size());
     if (passes) return pass(mtu + " bytes");
     if (error_) return false;
-    const bool is_syn = failed_ && failed_->loss.probe.kind == ProbeKind::syn;
-    if (!failed_ || (is_syn && failed_->loss.finding.place == Place::outside))
-      return skip("the target answers no ping");
-    if (passes_over_tcp(way)) return true;
-    if (is_syn && !still_connects(way))
+    const bool is_syn = failed_->loss.probe.kind == ProbeKind::syn;
+    if (is_syn && failed_->loss.finding.place == Place::outside) {
+      if (!is_answered(way, kSmallPaddedSyn)) {
+        return !error_ && skip(
+                              "the target answers neither pings nor padded SYNs; warning: large "
+                              "packets may be lost");
+      }
+    } else if (passes_over_tcp(way)) {
+      return true;
+    } else if (is_syn && !is_answered(way, 0) && test_.mesh.time_left() > Duration::zero()) {
       return !error_ && skip("new connections now fail, probably at a rate limit; use -c 1");
+    }
     failed_->loss.finding.problem.insert(0, "small packets pass, but with an MTU of " + mtu + ", ");
     return false;
   }
@@ -338,14 +392,19 @@ class Steps {
 
   bool skip(const std::string& why) {
     failed_.reset();
-    return pass("not tested, because " + why);
+    test_.on_step(step_, StepState::skipped, "not tested, because " + why);
+    return true;
   }
 
-  bool still_connects(const Way& way) {
+  // For a SYN that is padded to this size; 0: not at all.
+  bool is_answered(const Way& way, std::size_t size) {
+    trace::FlowSpec spec = spec_for(way, ProbeKind::syn);
+    spec.full_size = size != 0;
+    spec.size_max = size;
     Flows flows;
-    if (!open(spec_for(way, ProbeKind::syn), flows)) return false;
+    if (!open(std::move(spec), flows)) return false;
     send(flows);
-    return flows.front().works() || test_.mesh.time_left() <= Duration::zero();
+    return flows.front().works();
   }
 
   trace::FlowSpec spec_for(const Way& way, ProbeKind kind) {
@@ -407,6 +466,7 @@ class Steps {
   int retries_ = 0;                                      // of the last call of send()
   bool has_dns_answer_ = false, server_failed_ = false;  // of the last call of look_up()
   bool traces_ = true;
+  std::size_t segment_max_ = 0;  // see TestFlow
   std::optional<FailedStep> failed_;
   std::optional<Failure> error_;
 };

@@ -20,13 +20,15 @@ struct PingTarget {
   static std::optional<PingTarget> parse(const std::string& text);
 };
 
+enum class StepState : std::uint8_t { ok, skipped };
+
 struct PathTest {
   const Context& context;
   TraceClient& mesh;
   const PingSource& source;
   PingTarget target;
   int count = 0;  // of flows
-  std::function<void(const std::string& step, const std::string& text)> on_passed;
+  std::function<void(const std::string& step, StepState, const std::string& text)> on_step;
 };
 
 struct FailedStep {

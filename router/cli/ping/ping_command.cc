@@ -11,6 +11,7 @@
 #include "base/json/parse.h"
 #include "router/cli/api.h"
 #include "router/cli/command.h"
+#include "router/cli/lookup.h"
 #include "router/cli/ping/ping_from.h"
 #include "router/cli/ping/ping_summary.h"
 
@@ -50,6 +51,8 @@ ExitCode ping_hosts(const Context& context, const PingOptions& options) {
   for (int i = 0; i < options.count && (i == 0 || !summary.empty()); ++i) {
     if (i != 0) std::this_thread::sleep_for(kPingInterval);
     const auto round = ping_round(context, query);
+    if (!round && round.error().status == kNotFound)
+      return context.fail(round.error().text + look_up_name(context, options.host).offline_note());
     if (!round) return context.fail(round.error());
     summary.add_round(*round);
   }
@@ -60,6 +63,10 @@ ExitCode ping_hosts(const Context& context, const PingOptions& options) {
   }
   context.out << (context.json ? dump_json(summary.json(), 4) + "\n" : summary.text());
   if (summary.empty()) context.err << "weave: this host knows no other hosts\n";
+  if (!summary.all_work() && !options.all) {
+    const Lookup known = look_up_name(context, options.host);
+    if (known.only_offline() != nullptr) context.err << "weave: " << known.text() << "\n";
+  }
   return summary.all_work() ? ExitCode::done : ExitCode::failed;
 }
 
@@ -68,8 +75,9 @@ Action declare_ping(CLI::App& app) {
   app.add_option("TARGET", options->host,
                  "A host or container, by name or address; with --from, also with :PORT");
   const CLI::Option* from =
-      app.add_option("--from", options->from,
-                     "Send from this local container: its name, PID, address or NAMESPACE/POD")
+      app.add_option(
+             "--from", options->from,
+             "Send from this local container: its name, service, PID, address or NAMESPACE/POD")
           ->option_text("SOURCE");
   app.add_flag("--all", options->all, "Ping all other hosts");
   app.add_option("-c,--count", options->count, "Number of pings or connections (default 5)")

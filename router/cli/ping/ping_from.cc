@@ -10,6 +10,7 @@
 #include "router/cli/host_list.h"
 #include "router/cli/ping/path_test.h"
 #include "router/cli/ping/rule_notes.h"
+#include "router/cli/setup/firewall_remedy.h"
 
 namespace weft::cli {
 namespace {
@@ -46,6 +47,25 @@ std::string member_note(const Context& context, const IpAddr& address) {
   return "";
 }
 
+// Only for a host's own services. Rules that filter forwarded traffic usually belong to a program.
+std::optional<Remedy> remedy_of(const PathTest& test, const LocatedLoss& loss) {
+  const trace::Finding& finding = loss.finding;
+  const bool is_tcp = loss.probe.kind == trace::ProbeKind::syn;
+  if (finding.place != trace::Place::host || !finding.rule || finding.in_reply ||
+      !is_input_filter(*finding.rule) || (!is_tcp && loss.probe.kind != trace::ProbeKind::datagram))
+    return std::nullopt;
+  FirewallOpening opening{
+      .interface = test.mesh.bridge(), .protocols = {"tcp"}, .port = loss.server.port};
+  if (!is_tcp) {
+    opening = {.destination = loss.server.ip, .protocols = {"udp", "tcp"}, .port = opening.port};
+  } else if (test.mesh.host_with(loss.client.ip).name.empty()) {
+    opening.interface.clear();
+    opening.source = loss.client.ip;
+  }
+  const bool is_here = finding.host == test.mesh.self().label;
+  return remedy_for(finding.rule, opening, is_here ? local_firewall_manager() : FirewallManager());
+}
+
 void add_failure(const PathTest& test, const FailedStep& failed, PathJson& out) {
   const trace::Finding& finding = failed.loss.finding;
   std::string note;
@@ -75,6 +95,11 @@ void add_failure(const PathTest& test, const FailedStep& failed, PathJson& out) 
   out["problem"] = printable(finding.problem + (note.empty() ? "" : ": " + note));
   print_step(test.context, failed.step, "FAILED", finding.problem);
   if (!note.empty()) print_step(test.context, "", "", note);
+  const auto remedy = remedy_of(test, failed.loss);
+  if (!remedy) return;
+  out["remedy"] = remedy->command;
+  print_step(test.context, "", "", "to allow it, run there: " + remedy->command);
+  if (!remedy->note.empty()) print_step(test.context, "", "", remedy->note);
 }
 
 }  // namespace
@@ -100,9 +125,11 @@ ExitCode ping_from(const Context& context, const PingFromOptions& options) {
                       *source,
                       *target,
                       options.count,
-                      [&](const std::string& step, const std::string& text) {
+                      [&](const std::string& step, StepState state, const std::string& text) {
+                        const bool skipped = state == StepState::skipped;
                         out["steps"].push_back({{"step", step}, {"text", printable(text)}});
-                        print_step(context, step, "ok", text);
+                        if (skipped) out["steps"].back()["skipped"] = true;
+                        print_step(context, step, skipped ? "skipped" : "ok", text);
                       }};
   const auto failed = test_path(test);
   if (!failed) return context.fail(failed.error());
