@@ -2,9 +2,11 @@
 // An API object, and the records that agents keep in the ConfigMap: what is read stays within its
 // limits, and a record that was read is the same after it was written.
 
+#include <algorithm>
 #include <array>
 
 #include "base/ensure.h"
+#include "plugin/kube/core/exported_services.h"
 #include "plugin/kube/core/lean_json.h"
 #include "plugin/kube/core/objects.h"
 #include "plugin/kube/core/peer_list.h"
@@ -66,6 +68,10 @@ extern "C" int fuzz_kube_objects(const std::uint8_t* data, std::size_t size) {
   if (auto lease = parse_lease(*object)) {
     ensure(!lease->duration || lease->duration->count() >= 0, "a lease that ended before it began");
   }
+  ExportedServices services("n1");
+  services.on_slice("key", *object);
+  const std::string lines = services.endpoints();
+  ensure(std::ranges::count(lines, ' ') == std::ranges::count(lines, '\n'), "a broken line");
   static_cast<void>(parse_status(*object));
   static_cast<void>(is_being_replaced({}, {.status = kOk, .body = std::string(text)}));
   check_records(std::move(*object));

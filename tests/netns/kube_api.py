@@ -23,6 +23,7 @@ KINDS = {
     "events": ("v1", "Event"), "leases": ("coordination.k8s.io/v1", "Lease"),
     "networkpolicies": ("networking.k8s.io/v1", "NetworkPolicy"),
     "servicecidrs": ("networking.k8s.io/v1", "ServiceCIDR"),
+    "endpointslices": ("discovery.k8s.io/v1", "EndpointSlice"),
     "pods": ("v1", "Pod"), "namespaces": ("v1", "Namespace"),
     "clusternetworkpolicies": ("policy.networking.k8s.io/v1beta1", "ClusterNetworkPolicy"),
 }

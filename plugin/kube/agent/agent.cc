@@ -101,6 +101,7 @@ Supervisor::Handlers Agent::supervisor_handlers() {
           .on_ended =
               [this](bool asked) {
                 network_.on_daemon_ended();
+                if (export_) export_->on_daemon_ended();
                 if (asked) return;
                 status_.event({true, "WeaverRestarted",
                                "weaver exited and is being restarted; see its log for the reason"});
@@ -259,10 +260,12 @@ void Agent::start_machines(PeerName own) {
   machines_.add(*seed_);
   if (launch.needs_service_range)
     services_.emplace(loop_, machines_, state_.service_ranges, [this] { on_service_ranges(); });
+  if (launch.export_services) export_.emplace(loop_, machines_, rng_, daemon_, launch.node_name);
   password_.start();
   machines_.run([this](TimePoint now, Effects& out) {
     mesh_.start(now, out);
     policies_.start(now, out);
+    if (export_) export_->start(now, out);
     (*seed_)->start(now, out);
   });
   policies_.decide();
@@ -410,6 +413,7 @@ void Agent::on_daemon_up() {
   notifier_.on_daemon_up();
   trust_.identity([this](std::string identity) { identity_ = std::move(identity); });
   mesh_.on_daemon_up();
+  if (export_) export_->on_daemon_up();
 }
 
 void Agent::on_state(bool up, const std::string& why) {

@@ -24,6 +24,7 @@
 #include "plugin/kube/agent/policy_probe.h"
 #include "plugin/kube/agent/policy_watch.h"
 #include "plugin/kube/agent/problems.h"
+#include "plugin/kube/agent/service_export.h"
 #include "plugin/kube/agent/service_range_poll.h"
 #include "plugin/kube/agent/state_file.h"
 #include "plugin/kube/agent/supervisor.h"
@@ -127,6 +128,7 @@ class Agent {
   PasswordSource password_;
   std::optional<MachineOf<Seed>> seed_;
   std::optional<ServiceRangePoll> services_;  // if weaver needs their range
+  std::optional<ServiceExport> export_;       // if the operator has asked for it
   std::vector<std::string> arguments_;        // weaver's, without that range; empty: not started
   Troubles troubles_;
   std::optional<SeedDecided> seeding_;

@@ -10,6 +10,7 @@
 namespace weft::kube {
 
 void Agent::on_effect(const Effect& effect) {
+  if (export_ && export_->take(effect)) return;
   const auto of_policies = [](Resource resource) {
     return resource == Resource::network_policies;
   };
@@ -162,6 +163,7 @@ std::vector<Problem> Agent::problems() const {
     add(Source::services,
         options_.service_overlap + ". This cluster already uses the range, so remove Weft first");
   }
+  if (export_) add(Source::exported_services, export_->trouble());
   add(Source::standby, elector_.bridging(loop_.now()));
   if (!network_.before_ours().empty()) {
     add(Source::shadowed_config,

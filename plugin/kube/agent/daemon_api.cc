@@ -120,6 +120,17 @@ void DaemonApi::tell(const Conditions& notices, std::function<void(bool)> done) 
   change(std::move(call), std::move(done));
 }
 
+void DaemonApi::set_service_names(std::string endpoints, std::function<void(std::string)> done) {
+  HttpCall call;
+  call.method = "PUT";
+  call.target = "/service-names";
+  call.form.emplace_back("endpoints", std::move(endpoints));
+  call.timeout = kCallTimeout;
+  ask(std::move(call), [done = std::move(done)](const Result<HttpResponse>& answer) {
+    done(good(answer) ? "" : complaint(answer));
+  });
+}
+
 void DaemonApi::remove_peer(PeerName peer, std::function<void(std::optional<std::uint64_t>)> done) {
   HttpCall call = daemon_client::take_over(peer.text(), false);
   call.timeout = kRemovalCallTimeout;

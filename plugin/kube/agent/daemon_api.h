@@ -38,6 +38,8 @@ class DaemonApi {
   void forget(const std::vector<std::string>& peers, std::function<void(bool)> done);
   // Replaces the notices that weaver's status shows beside its own.
   void tell(const Conditions& notices, std::function<void(bool)> done);
+  // Replaces the names of this node's exported endpoints. Passes the error, or an empty text.
+  void set_service_names(std::string endpoints, std::function<void(std::string)> done);
   // Passes the number of addresses taken over; none: refused, or no answer.
   void remove_peer(PeerName peer, std::function<void(std::optional<std::uint64_t>)> done);
   struct Overview {

@@ -34,6 +34,8 @@ std::pair<ConditionCode, const char*> kind_of(Problem::Source source) {
       return {"kube-kernel"_code, "kernel: "};
     case services:
       return {"kube-services"_code, "Services: "};
+    case exported_services:
+      return {"kube-export"_code, "exported Services: "};
     case standby:
       return {"kube-standby"_code, ""};
     case reclaim:

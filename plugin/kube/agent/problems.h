@@ -26,6 +26,7 @@ struct Problem {
     bridge_filter,
     ip_forward,
     services,
+    exported_services,
     standby,
     shadowed_config,
     reclaim,

@@ -22,7 +22,8 @@ enum class Resource : std::uint8_t {
   network_policies,
   pods,
   namespaces,
-  cluster_network_policies
+  cluster_network_policies,
+  endpoint_slices
 };
 std::string_view to_string(Resource resource);
 

@@ -47,17 +47,44 @@ constexpr std::array kReplaced{
 constexpr std::string_view kOfWeavePolicy = "WEFT_NPC_DIR";
 
 // Variables that are read, here or by the agent itself.
-constexpr std::array<std::string_view, 37> kRead{
-    "CONN_LIMIT",           "EXPECT_NPC",       "HAIRPIN_MODE",       "IPALLOC_FAMILIES",
-    "IPALLOC_INIT",         "IPALLOC_RANGE",    "IPALLOC_RANGE6",     "KUBE_PEERS",
-    "NO_MASQ_LOCAL",        "WEAVE_MTU",        "WEAVE_PASSWORD",     "WEAVE_PASSWORD_OLD",
-    "WEAVE_EXPOSE_IP",      "WEAVE_NO_FASTDP",  "WEAVE_METRICS_ADDR", "WEAVE_STATUS_ADDR",
-    "WEAVE_HTTP_ADDR",      "DB_PREFIX",        "HOST_ROOT",          "HOSTNAME",
-    "EXTRA_ARGS",           "INIT_CONTAINER",   "WEAVE_DEBUG",        "WEAVE_PORT",
-    "WEAVE_CNI_PLUGIN_DIR", kAllowUnenforced,   "WEFT_API_ACCESS",    "WEFT_CNI_ANTI_SPOOFING",
-    "WEFT_CNI_CHAIN",       "WEFT_ROUTES",      "WEFT_DOOR",          "WEFT_FORWARD_FROM",
-    "WEFT_SERVICE_RANGE",   "WEFT_KERNEL_PATH", "WEFT_PASSWORD_FILE", "WEFT_PASSWORD_SECRET",
-    "WEFT_KUBE_STATUS_ADDR"};
+constexpr std::array<std::string_view, 38> kRead{"CONN_LIMIT",
+                                                 "EXPECT_NPC",
+                                                 "HAIRPIN_MODE",
+                                                 "IPALLOC_FAMILIES",
+                                                 "IPALLOC_INIT",
+                                                 "IPALLOC_RANGE",
+                                                 "IPALLOC_RANGE6",
+                                                 "KUBE_PEERS",
+                                                 "NO_MASQ_LOCAL",
+                                                 "WEAVE_MTU",
+                                                 "WEAVE_PASSWORD",
+                                                 "WEAVE_PASSWORD_OLD",
+                                                 "WEAVE_EXPOSE_IP",
+                                                 "WEAVE_NO_FASTDP",
+                                                 "WEAVE_METRICS_ADDR",
+                                                 "WEAVE_STATUS_ADDR",
+                                                 "WEAVE_HTTP_ADDR",
+                                                 "DB_PREFIX",
+                                                 "HOST_ROOT",
+                                                 "HOSTNAME",
+                                                 "EXTRA_ARGS",
+                                                 "INIT_CONTAINER",
+                                                 "WEAVE_DEBUG",
+                                                 "WEAVE_PORT",
+                                                 "WEAVE_CNI_PLUGIN_DIR",
+                                                 kAllowUnenforced,
+                                                 "WEFT_API_ACCESS",
+                                                 "WEFT_CNI_ANTI_SPOOFING",
+                                                 "WEFT_CNI_CHAIN",
+                                                 "WEFT_ROUTES",
+                                                 "WEFT_DOOR",
+                                                 "WEFT_FORWARD_FROM",
+                                                 "WEFT_SERVICE_RANGE",
+                                                 "WEFT_KERNEL_PATH",
+                                                 "WEFT_PASSWORD_FILE",
+                                                 "WEFT_PASSWORD_SECRET",
+                                                 "WEFT_KUBE_STATUS_ADDR",
+                                                 "WEFT_EXPORT_SERVICES"};
 
 // Kubernetes puts the addresses of services into the environment of every container.
 bool of_a_service(std::string_view name) {
@@ -150,8 +177,17 @@ class LaunchReader {
     if (off && !line_.has("--overlays")) line_.set("--no-fastdp");
   }
 
+  // Pods have the cluster's DNS, so a node needs the mesh's names only to add its own.
+  void read_export() {
+    const std::string value = text("WEFT_EXPORT_SERVICES", "0");
+    if (value != "0" && value != "1")
+      refuse("WEFT_EXPORT_SERVICES", value, "neither 0 nor 1", "the default is 0");
+    out_.export_services = value == "1";
+    if (!out_.export_services) line_.set("--no-dns");
+  }
+
   void read_switches() {
-    line_.set("--no-dns");  // pods have the cluster's DNS
+    read_export();
     if (text("NO_MASQ_LOCAL") != "0") line_.set("--no-masq-local");
     if (!text("WEFT_ROUTES").empty()) line_.set("--routes", text("WEFT_ROUTES"));
     // Routers and load balancers are meant to reach pods.

@@ -39,6 +39,7 @@ struct LaunchSettings {
   bool has_password = false;         // WEAVE_PASSWORD
   bool expect_npc = false;           // EXPECT_NPC: weave-npc enforces NetworkPolicy beside us
   bool allow_unenforced = false;     // WEFT_ALLOW_UNENFORCED_POLICIES
+  bool export_services = false;      // WEFT_EXPORT_SERVICES
   bool needs_service_range = false;  // forwarding is limited, and no option gives the range
   std::vector<std::string> warnings;
 };

@@ -62,7 +62,7 @@ void ListWatch::list_page(TimePoint now, Effects& out) {
   }
   phase_ = Phase::listing;
   request_ = ids_.next();
-  std::string target = config_.path + "?limit=" + std::to_string(page_limit_);
+  std::string target = config_.path + "?limit=" + std::to_string(page_limit_) + selection();
   if (!continue_.empty()) target += "&continue=" + percent_encode(continue_);
   deadline_ = now + kRequestTimeout + kAnswerGrace;
   out.emplace_back(Send{request_, api_request({.target = std::move(target)})});
@@ -135,6 +135,11 @@ bool ListWatch::upsert(const ObjectMeta& meta, Json object, Effects& out) {
   return true;
 }
 
+std::string ListWatch::selection() const {
+  const std::string& selector = config_.label_selector;
+  return selector.empty() ? "" : "&labelSelector=" + percent_encode(selector);
+}
+
 std::string ListWatch::too_many() const {
   return "there are more than " + std::to_string(config_.objects_max) +
          " objects, which is this agent's limit";
@@ -185,7 +190,8 @@ void ListWatch::watch(TimePoint now, Effects& out) {
   heard_ = false;
   due_ = now + std::chrono::seconds(seconds);
   std::string target = config_.path + "?watch=true&allowWatchBookmarks=true&resourceVersion=" +
-                       percent_encode(version_) + "&timeoutSeconds=" + std::to_string(seconds);
+                       percent_encode(version_) + "&timeoutSeconds=" + std::to_string(seconds) +
+                       selection();
   out.emplace_back(Send{.id = request_,
                         .request = api_request({.target = std::move(target)}, kWatchSilence),
                         .stream = true});

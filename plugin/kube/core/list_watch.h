@@ -36,6 +36,7 @@ class ListWatch {
   struct Config {
     Resource resource = Resource::nodes;
     std::string path;                  // "/api/v1/nodes"
+    std::string label_selector{};      // empty: all objects
     std::size_t page_limit = 250;      // objects a page
     std::size_t objects_max = 50'000;  // beyond it there is an error instead of more memory
     Duration too_many_wait = std::chrono::minutes(5);  // until the list is read again after that
@@ -77,6 +78,7 @@ class ListWatch {
   // Returns false if there is no room for it.
   bool upsert(const ObjectMeta& meta, Json object, Effects& out);
   std::string too_many() const;
+  std::string selection() const;  // the end of a query
   // Goes on without what there is no room for.
   void leave_out_rest(TimePoint now, Effects& out);
   void forget_all(Effects& out);

@@ -43,6 +43,8 @@ Kind kind_of(kube::Resource resource) {
       return Kind::network_policies;
     case kube::Resource::cluster_network_policies:
       return Kind::cluster_network_policies;
+    case kube::Resource::endpoint_slices:  // only weave-kube follows them
+      break;
   }
   return Kind::pods;
 }

@@ -111,6 +111,9 @@ OPTIONS = [
            "The cluster's Service CIDRs, which `forwardFrom` needs to close ClusterIPs "
            "(WEFT_SERVICE_RANGE). By default, they are read from the ServiceCIDR objects of "
            "Kubernetes 1.33 or newer."),
+    Option("exportServices", False, {"type": "boolean"},
+           "Give Services with the label `weave.works/export=true` a DNS name on the mesh's "
+           "standalone hosts (WEFT_EXPORT_SERVICES). It adds the permission to read EndpointSlices."),
     Option("env", {}, {"type": "object", "additionalProperties": TEXT},
            "Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`. "
            "They override those that the chart sets."),

@@ -36,6 +36,12 @@ rules:
     verbs: [list]
 {{- end }}
 {{- end }}
+{{- if .Values.exportServices }}
+  # Finds the ready pods of exported Services.
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list, watch]
+{{- end }}
   # Sets the NetworkUnavailable condition and Weft's Node annotations.
   - apiGroups: [""]
     resources: [nodes/status]

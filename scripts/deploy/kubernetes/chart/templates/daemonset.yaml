@@ -13,6 +13,7 @@
 {{- with .Values.routes }}{{ $_ := join ";" . | set $env "WEFT_ROUTES" }}{{ end }}
 {{- with .Values.forwardFrom }}{{ $_ := join "," . | set $env "WEFT_FORWARD_FROM" }}{{ end }}
 {{- with .Values.serviceRanges }}{{ $_ := join "," . | set $env "WEFT_SERVICE_RANGE" }}{{ end }}
+{{- if .Values.exportServices }}{{ $_ := set $env "WEFT_EXPORT_SERVICES" "1" }}{{ end }}
 {{- with .Values.peers }}{{ $_ := join " " . | set $env "KUBE_PEERS" }}{{ end }}
 {{- with .Values.cni.chain }}{{ $_ := toJson . | set $env "WEFT_CNI_CHAIN" }}{{ end }}
 {{- if .Values.http.access | default "root" | ne "root" }}

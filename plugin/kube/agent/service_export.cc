@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "plugin/kube/agent/service_export.h"
+
+#include <utility>
+
+namespace weft::kube {
+namespace {
+
+constexpr std::chrono::seconds kExportRetry{1};
+
+}  // namespace
+
+ServiceExport::ServiceExport(io::EventLoop& loop, Machines& machines, Rng& rng, DaemonApi& daemon,
+                             std::string node)
+    : loop_(loop),
+      daemon_(daemon),
+      slices_(ListWatch::Config{.resource = Resource::endpoint_slices,
+                                .path = kEndpointSlicesPath,
+                                .label_selector = kExportSelector},
+              rng, machines.ids()),
+      services_(std::move(node)),
+      timer_(loop, [this] { send(); }) {
+  machines.add(slices_);
+}
+
+bool ServiceExport::take(const Effect& effect) {
+  const auto is_ours = [](const auto* one) {
+    return one != nullptr && one->resource == Resource::endpoint_slices;
+  };
+  if (const auto* upsert = std::get_if<Upsert>(&effect); is_ours(upsert)) {
+    services_.on_slice(upsert->key, upsert->object);
+  } else if (const auto* deleted = std::get_if<Deleted>(&effect); is_ours(deleted)) {
+    services_.on_deleted(deleted->key);
+  } else if (!is_ours(std::get_if<Synced>(&effect))) {
+    return false;
+  }
+  timer_.arm(loop_.now());  // after the other changes of this batch
+  return true;
+}
+
+void ServiceExport::on_daemon_up() {
+  is_daemon_up_ = true;
+  sent_.reset();
+  timer_.arm(loop_.now());
+}
+
+// An outdated list could name an address that another pod has by now. weaver stores the names and
+// ends them with their pods, so it needs nothing while the API server is unreachable.
+void ServiceExport::send() {
+  const ListWatch::Status status = slices_->status();
+  std::string wanted = services_.endpoints();
+  if (!is_daemon_up_ || is_sending_ || !status.synced || sent_ == wanted) return;
+  if (!status.last_error.empty()) return timer_.arm(loop_.now() + kExportRetry);
+  is_sending_ = true;
+  sent_ = wanted;
+  daemon_.set_service_names(std::move(wanted), [this](std::string refusal) {
+    is_sending_ = false;
+    refusal_ = std::move(refusal);
+    if (!refusal_.empty()) sent_.reset();
+    timer_.arm(loop_.now() + (refusal_.empty() ? Duration() : kExportRetry));
+  });
+}
+
+std::string ServiceExport::trouble() const {
+  if (std::string error = slices_->status().last_error; !error.empty()) return error;
+  return refusal_.empty() || !is_daemon_up_ ? "" : "weaver has not taken their names: " + refusal_;
+}
+
+}  // namespace weft::kube
