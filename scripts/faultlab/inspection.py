@@ -199,9 +199,20 @@ class Inspector:
                 right = {"ok", *["degraded"] * (host.name in excused)}
                 if states.get(name) not in right:
                     wrong.append(f"{host.name} is {states.get(name, 'missing')}")
+            wrong += self._wrong_host_names(world, viewer)
             if wrong:
                 found[viewer] = ", ".join(wrong)
         return found
+
+    def _wrong_host_names(self, world: World, viewer: str) -> Iterator[str]:
+        current = [name for name in world.members() if not world.hosts[name].released]
+        for name in current if viewer in current else ():
+            wanted = {*re.findall(r"inet6? ([^/]+)/.* scope global", self._mesh.machines[name].must(
+                "ip", "address", "show", "weave"))}
+            found = {*self._mesh.machines[viewer].weave(
+                "dns-lookup", f"{name}.hosts.weave.local").split()}
+            if found != wanted:
+                yield f"the name of {name} has {sorted(found)} instead of {sorted(wanted)}"
 
     def _names(self, text: str, host: str) -> bool:
         """By its nickname, its peer name or an address that it has had."""

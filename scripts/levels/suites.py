@@ -126,8 +126,8 @@ SUITES = (
           [parts.python_tests("fresh", "newest", "newest_hosts")]),
     Suite("debian", "the README's commands on bare Debian 12 and 13",
           [parts.python_tests("fresh", "way_in.Debian12", "way_in.Debian13")]),
-    Suite("packages", "the package under systemd, the archive on other systems, and arm64",
-          [parts.python_tests("fresh", "archive", "arm64", "systemd")]),
+    Suite("packages", "the package under systemd, SSH by name, the archive elsewhere, and arm64",
+          [parts.python_tests("fresh", "archive", "arm64", "systemd", "named_hosts")]),
     _on_a_cluster("cluster", "Kubernetes: installation, traffic, policies and restarts",
                   parts.cluster_tests(10, 12, 15, 17, 20, 25, 27, 28, 30, 32, 33, 35, 40)),
     _on_a_cluster("cluster-nodes", "Kubernetes: nodes that come and go, other sites, and IPv6",
@@ -139,7 +139,7 @@ SUITES = (
     _on_a_cluster("cluster-upgrade", "Kubernetes: upgrades, Helm, and the files of a release",
                   parts.cluster_tests(60), parts.cluster_tests(75, 76, 77, 80, 90)),
     _on_a_cluster("kubeadm", "the real kubeadm: resets, an etcd restore, and kube-proxy's nftables",
-                  parts.cluster_tests(20, 25, profile="kubeadm-nftables"),
+                  parts.cluster_tests(20, 25, 86, profile="kubeadm-nftables"),
                   parts.cluster_tests(20, 25, 85, profile="kubeadm")),
 )
 

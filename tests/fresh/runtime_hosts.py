@@ -43,13 +43,14 @@ def archive():
 
 
 class Host(BootedForRuntimes):
-    def __init__(self, root, number):
+    def __init__(self, root, number, disabled):
         super().__init__(root, f"{PREFIX}-{number}")
         self.number = number
         self.address = underlay.address(number)
         self.write("/etc/hostname", f"host{number}\n")
         self.write("/etc/hosts", f"127.0.0.1 localhost host{number}\n")
         self.write("/etc/machine-id", f"{number:032x}\n")
+        pathlib.Path(f"{root}/etc/resolv.conf").unlink(missing_ok=True)  # It may be a link.
         self.write("/etc/resolv.conf", f"nameserver {GATEWAY}\n")
         # The runtimes mount overlays, which cannot be on the root's. These go with its layer.
         for name in ("containerd", "containers", "docker"):
@@ -58,7 +59,7 @@ class Host(BootedForRuntimes):
         # The host's control groups may have no controllers.
         self.write("/etc/containers/containers.conf",
                    "[containers]\npids_limit = 0\ndefault_ulimits = []\n")
-        netns.sh("systemctl", f"--root={root}", "disable", *DISABLED)
+        netns.sh("systemctl", f"--root={root}", "disable", *disabled)
         netns.sh("systemctl", f"--root={root}", "mask", "timers.target")
         netns.sh("tar", "-xzf", archive(), "-C", f"{root}/root")
 
@@ -120,14 +121,17 @@ class Host(BootedForRuntimes):
 class OnHosts(unittest.TestCase):
     """The tests of one class share their hosts."""
 
+    RELEASE, PACKAGES, DISABLED = roots.TESTING, PACKAGES, DISABLED
+
     @classmethod
     def boot(cls, count):
-        base = roots.debian(roots.TESTING, PACKAGES)
+        base = roots.debian(cls.RELEASE, cls.PACKAGES)
         cls.addClassCleanup(netns.delete, SWITCH)
         underlay.build(SWITCH, {})
         netns.ip(SWITCH, "link set br0 address 02:00:00:00:00:01", f"addr add {GATEWAY}/24 dev br0")
         layers = [cls.enterClassContext(roots.layer(base, proc=False)) for _ in range(count)]
-        return [cls.enterClassContext(Host(root, number)) for number, root in enumerate(layers, 1)]
+        return [cls.enterClassContext(Host(root, number, cls.DISABLED))
+                for number, root in enumerate(layers, 1)]
 
 
 class InMesh(OnHosts):
