@@ -6,6 +6,11 @@
 #include "router/dns/core/message.h"
 
 namespace weft::dns {
+namespace {
+
+constexpr Duration kImpatientFor = std::chrono::seconds(2);
+
+}  // namespace
 
 Upstream::Upstream(Parts parts)
     : parts_(std::move(parts)),
@@ -17,7 +22,7 @@ Upstream::Upstream(Parts parts)
         carry_out(std::move(steps));
       }) {}
 
-bool Upstream::ask(IpAddr client, bool stream, ByteView message, Done done, Haste haste) {
+bool Upstream::ask(IpAddr client, bool stream, ByteView message, const Done& done, Haste haste) {
   if (message.size() > kQuerySizeMax) return false;
   Servers servers = parts_.servers();
   if (servers != servers_) {
@@ -35,9 +40,12 @@ bool Upstream::ask(IpAddr client, bool stream, ByteView message, Done done, Hast
   pending.stream = stream;
   pending.haste = haste;
   pending.servers = std::move(servers);
-  pending.done = std::move(done);
+  // The query is sent all the same, because a reply to it ends the impatience.
+  const bool fails_at_once = haste == Haste::hurried && parts_.loop.now() < impatient_until_;
+  pending.done = fails_at_once ? [](const std::optional<Bytes>&) {} : done;
   store_u16(pending.message, static_cast<std::uint16_t>(parts_.rng.next()));
   carry_out(std::move(steps));
+  if (fails_at_once) done(std::nullopt);
   return true;
 }
 
@@ -54,10 +62,12 @@ void Upstream::carry_out(dns::Forwarding::Steps steps) {
     const auto found = pending_.find(question);
     if (found == pending_.end()) continue;
     if (!server) {
-      // A hurried query says nothing about the servers.
+      // A hurried query says too little about the servers to report them.
       if (found->second.haste == Haste::patient) {
         ++unanswered_;
         unanswered_at_ = parts_.loop.now();
+      } else {
+        impatient_until_ = parts_.loop.now() + kImpatientFor;
       }
       finish(question, std::nullopt);
     } else if (!ask_one({question, *server}, found->second)) {
@@ -105,6 +115,7 @@ void Upstream::on_answer(Asked asked, ByteView answer) {
   const auto found = pending_.find(asked.question);
   if (found == pending_.end() || !dns::answers(found->second.message, answer)) return;
   unanswered_ = 0;
+  impatient_until_ = {};
   const dns::Rcode rcode = dns::rcode_of(answer);
   if (rcode == dns::Rcode::server_failure || rcode == dns::Rcode::refused) {
     return on_failure(asked);

@@ -39,7 +39,8 @@ class Upstream {
   // `message` has a whole header. False: the client has too many queries waiting, the message is
   // too long, or there is no server, and `done` is never called. Else it is called once, maybe from
   // inside this call.
-  bool ask(IpAddr client, bool stream, ByteView message, Done done, Haste haste = Haste::patient);
+  bool ask(IpAddr client, bool stream, ByteView message, const Done& done,
+           Haste haste = Haste::patient);
   Servers servers() const { return parts_.servers(); }
   bool has_servers() const { return !servers().empty(); }
   // Whether the last few queries, one of them within a minute, have got no reply at all.
@@ -79,6 +80,8 @@ class Upstream {
   dns::Forwarding forwarding_;
   std::size_t unanswered_ = 0;
   TimePoint unanswered_at_;
+  // A hurried query has got no reply, so until then, further ones do not wait for theirs.
+  TimePoint impatient_until_;
   Servers servers_;  // of the latest query
   std::map<dns::OpenQuestion, Pending> pending_;
   io::TcpConnector connector_;

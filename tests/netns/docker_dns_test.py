@@ -115,7 +115,7 @@ def refusals(host):
     netns.sh(*netns.command(H1, "nft", DROP_DNS))
     code, _, said = host.weave("setup", "docker")
     check("a firewall that drops DNS: setup refuses, prints the rule, and leaves daemon.json",
-          code == 1 and "--dport 53 -j ACCEPT" in said and host.read(CONFIG) == "{}\n", said)
+          code == 1 and "nft insert rule ip wall in " in said and host.read(CONFIG) == "{}\n", said)
     netns.sh(*netns.command(H1, "nft", "delete table ip wall"))
     host.weave("setup", "--remove")
     host.serve("hole", "-p", "53:53/udp")

@@ -82,10 +82,16 @@ def offline_host():
                   dns.ask(ns("p1"), server, "db").values() == ["192.0.2.9"])
         with dns.site(outside, SERVER, {"nas": "192.0.2.9"}, delay=1):
             check("Other names may take longer there.", timed_query(server, "nas")[0] == "NOERROR")
-        with dns.serving(outside, SERVER, None):
+        with dns.serving(outside, SERVER, None) as asked:
             code, seconds = timed_query(server, "db")
             check("While upstream is silent, a former name gets its negative answer quickly.",
                   code == "NXDOMAIN" and 0.3 <= seconds < 2, f"{code} after {seconds:.2f} s")
+            seconds = sum(timed_query(server, "db")[1] for _ in range(10))
+            check("Further queries for it do not wait.", seconds < 2, f"{seconds:.2f} s for ten")
+            wait_for("They are still forwarded.", 5, lambda: len(asked) == 11)
+        with dns.site(outside, SERVER, {"db": "192.0.2.9"}):
+            wait_for("So the server's return is noticed.", 1.5,
+                     lambda: dns.ask(ns("p1"), server, "db").values() == ["192.0.2.9"])
 
 
 def silent_upstream():
