@@ -77,6 +77,7 @@ const std::vector<Row> kRows{
     {"ciphers", "chacha20-poly1305"},
     {"rekey-interval", "60"},
     {"dns", "true"},
+    {"named", "true"},
     {"no-dns", "true"},
     {"dns-via-exit", "true"},
     {"dns-domain", "mesh.example"},
