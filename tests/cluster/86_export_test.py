@@ -65,7 +65,8 @@ class Standalone:
         finally:
             over.set()
             thread.join()
-        check(statement, results and all(results), f"{results.count(False)} of {len(results)} failed")
+        check(statement, results and all(results),
+              f"{results.count(False)} of {len(results)} failed")
 
 
 @contextlib.contextmanager
@@ -92,7 +93,8 @@ def set_export(value):
 
 def ready_pods():
     return {pod["metadata"]["name"]: pod["status"]["podIP"] for pod in api().pods(SPACE, "app=shop")
-            if api_of.condition(pod, "Ready") == "True" and "deletionTimestamp" not in pod["metadata"]
+            if api_of.condition(pod, "Ready") == "True"
+            and "deletionTimestamp" not in pod["metadata"]
             and cluster().node(pod["spec"]["nodeName"]).is_on()}
 
 
@@ -118,14 +120,15 @@ def check_readiness(host):
     pod = min(ready_pods())
     for command, count in (("touch /www/unready", 2), ("rm /www/unready", 3)):
         kubectl("exec", pod, "--", "/bin/sh", "-c", command)
-        assert until(30, lambda count=count: len(ready_pods()) == count)[0], "readiness is unchanged"
+        assert until(30, lambda count=count: len(ready_pods()) == count)[0], "no change"
         await_pods(f"DNS shows {count} ready pods within 3 s.", host, count, 3)
 
 
 def check_pods_find_containers(host):
     guide = pathlib.Path(f"{ROOT}/docs/cluster-and-hosts.md").read_text(encoding="utf-8")
     block = textwrap.dedent(re.search(r"(?ms)^ *weave\.local:53 \{.*?^ *\}\n", guide)[0])
-    corefile = kubectl("-n", SYSTEM, "get", "configmap", "coredns", "-o", "jsonpath={.data.Corefile}")
+    corefile = kubectl("-n", SYSTEM, "get", "configmap", "coredns",
+                       "-o", "jsonpath={.data.Corefile}")
     corefile += "\n" + re.sub(r"forward \. .*", f"forward . {host.server}", block)
     kubectl("-n", SYSTEM, "patch", "configmap", "coredns", "-p",
             json.dumps({"data": {"Corefile": corefile}}))
@@ -137,7 +140,8 @@ def check_pods_find_containers(host):
                                  "-e /bin/sh -c true && echo open", check=False)
     with netns.inside(host.ns, lambda: socket.create_server(("", 5432))):
         wait_for("A pod reaches the container by name, through CoreDNS.", SECONDS, connects)
-        restrict({"policyTypes": ["Egress"], "egress": [{"ports": [{"port": 53, "protocol": "UDP"}]}]})
+        restrict({"policyTypes": ["Egress"],
+                  "egress": [{"ports": [{"port": 53, "protocol": "UDP"}]}]})
         wait_for("An egress policy denies that.", 30, lambda: not connects())
 
 

@@ -53,7 +53,8 @@ def four_commands():
         waiting.communicate(timeout=30)
         address = address_of(second)
         await_name("The other host resolves its name.", first, "h2.hosts.weave.local", [address], 8)
-        check("It resolves the short name too.", resolve(first, "h2.short.weave.local") == [address])
+        check("It resolves the short name too.",
+              resolve(first, "h2.short.weave.local") == [address])
         check("dns-lookup agrees.", first.weave("dns-lookup", "h2.hosts.weave.local") == address)
         check("The address has a PTR record.",
               resolve(first, dns.reverse(address), kind="PTR") == ["h2.hosts.weave.local."])

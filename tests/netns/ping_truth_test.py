@@ -15,7 +15,8 @@ def outside_mtu():
             check("A server that answers no ping is tested with a padded SYN.",
                   "bytes" in works("no ping", out)["steps"][-1]["text"])
             hole = "INPUT -m length --length 1300:9000 -j DROP"
-            locates("An MTU black hole", out, "outside@h1", "small packets pass", rule(server, hole))
+            locates("An MTU black hole", out, "outside@h1", "small packets pass",
+                    rule(server, hole))
             with rule(server, hole), rule(server, "OUTPUT -t mangle -p tcp --tcp-flags SYN SYN "
                                                   "-j TCPMSS --set-mss 1200"):
                 works("a small MTU with a clamped MSS", out)
@@ -50,7 +51,8 @@ def causes():
                  f"{ns('near')}; bridge fdb replace {mac} dev twin master static sticky")
         sh("near", "ip link set eth1 up")
         done = weave("h2", "ping", "--from", ns("p2"), at["own"])
-        check("A duplicate MAC address is named.", f"both have the MAC address {mac}" in done.stdout,
+        check("A duplicate MAC address is named.",
+              f"both have the MAC address {mac}" in done.stdout,
               done.stdout)
 
 
