@@ -11,6 +11,7 @@
 #include "router/host/linux/addr.h"
 #include "router/host/linux/addresses_in_use.h"
 #include "router/host/linux/link.h"
+#include "router/io/resolver.h"
 
 namespace weft::cli {
 namespace {
@@ -80,11 +81,25 @@ Lookup look_up_name(const Context& context, const std::string& name) {
   const auto body = Api(context).ask(
       {.target = "/lookup?name=" + percent_encode(name), .timeout = kNameLookupTimeout});
   const nlohmann::json answer = parse_json(body ? *body : "");
-  if (!answer.is_object()) return {};
-  Lookup out{.offline_hosts = strings_at(answer, "offlineHosts")};
+  if (!answer.is_object()) return {.has_answer = body || body.error().status != 0};
+  Lookup out{.has_answer = true, .offline_hosts = strings_at(answer, "offlineHosts")};
   for (const nlohmann::json& one : answer.value("matches", nlohmann::json::array())) {
     if (one.is_object()) out.matches.push_back(parse_match(one));
   }
+  return out;
+}
+
+std::vector<IpAddr> resolve_on_host(const std::string& name) {
+  io::EventLoop loop;
+  io::Resolver resolver(loop);
+  std::vector<IpAddr> out;
+  resolver.resolve(name, SocketFamilies{.ipv4 = true, .ipv6 = true},
+                   [&](const Result<std::vector<Endpoint>>& found) {
+                     for (const Endpoint& at : found ? *found : std::vector<Endpoint>())
+                       out.push_back(at.ip);
+                     loop.stop();
+                   });
+  loop.run_for(kNameLookupTimeout);
   return out;
 }
 
@@ -129,6 +144,7 @@ Result<std::vector<PodTarget>, Failure> find_containers(const Context& context,
   const bool is_elsewhere = std::ranges::any_of(known.matches, [](const Match& match) {
     return match.kind == "container" && !match.is_here && !match.is_offline;
   });
+  if (known.matches.front().kind == "ended") return Failure{known.text()};
   return Failure{known.text() + (is_elsewhere ? "; run this command there"
                                               : "; this command needs a container of this host")};
 }

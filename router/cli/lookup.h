@@ -23,6 +23,7 @@ struct Match {
 };
 
 struct Lookup {
+  bool has_answer = false;  // from weaver
   std::vector<Match> matches{};
   std::vector<std::string> offline_hosts{};
 
@@ -36,6 +37,9 @@ struct Lookup {
 
 // Empty if weaver does not answer.
 Lookup look_up_name(const Context& context, const std::string& name);
+
+// What this host's programs get, within two seconds. Empty if that fails.
+std::vector<IpAddr> resolve_on_host(const std::string& name);
 
 inline constexpr const char* kOwnNamespace = "/proc/self/ns/net";
 

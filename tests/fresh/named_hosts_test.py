@@ -65,7 +65,8 @@ class NamedHosts(OnHosts):
             host.install_weft()
         cls.first.sh("weave init --named")
         for host in cls.hosts[1:]:
-            cls.first.sh(f"rm -f invited; weave invite --address {cls.first.address} >invited 2>&1 &")
+            cls.first.sh("rm -f invited;"
+                         f" weave invite --address {cls.first.address} >invited 2>&1 &")
             host.sh(cls.first.eventually("grep -om1 'weave join --named weft[^ ]*' invited"))
 
     def assert_logs_in(self, name="host2"):
@@ -99,7 +100,8 @@ class NamedHosts(OnHosts):
         self.assert_logs_in()
 
     def test_4_other_names_resolve_while_weaver_is_stopped(self):
-        said = self.first.sh("systemctl stop weaver; timeout 2 getent hosts outside.example || true;"
+        said = self.first.sh("systemctl stop weaver;"
+                             " timeout 2 getent hosts outside.example || true;"
                              "systemctl start weaver")
         self.assertIn("192.0.2.7", said)
 
@@ -128,6 +130,43 @@ class NamedHosts(OnHosts):
         self.assert_logs_in()
         host.sh("docker rm -f host2")
 
+    def ping(self, host, source, target):
+        return host.sh(f"weave ping --from {source} {target}", check=False)
+
+    def test_6a_the_path_test_explains_names_that_a_host_cannot_resolve(self):
+        host = self.first
+        self.third.sh(f"docker run -d --name db --network weave {IMAGE}")
+        host.eventually("weave ping --from host1 db.weave.local:80")
+        self.assertIn("use db.weave.local", self.ping(host, "host1", "db:80"))
+        self.assertIn("has no address for hots2", self.ping(host, "host1", "hots2:22"))
+        host.sh("mv /etc/resolv.conf /etc/resolv.link;"
+                f" echo nameserver {GATEWAY} >/etc/resolv.conf")
+        self.assertIn("from this host's nsswitch.conf", host.sh("weave ping --from host1 host2:22"))
+        host.sh("cp /etc/nsswitch.conf .;"
+                " sed -i 's/^hosts:.*/hosts: files dns/' /etc/nsswitch.conf")
+        self.assertIn("run weave setup --named here", self.ping(host, "host1", "host2:22"))
+        self.assertIn("do not use systemd-resolved", host.sh("weave setup --named"))
+        host.sh("mv /etc/resolv.link /etc/resolv.conf; mv nsswitch.conf /etc")
+        self.assertNotIn("systemd-resolved", host.sh("weave setup --named"))
+
+    def test_6b_the_path_test_finds_a_paused_container_and_a_stopped_one(self):
+        command = "weave ping --from host1 db.weave.local:80"
+        self.third.sh("docker pause db")
+        self.first.eventually(f"{command} | grep 'on host3, the container db is paused'")
+        self.third.sh("docker unpause db")
+        self.first.eventually(command)
+        self.third.sh("docker rm -f db")
+        self.first.eventually(f"{command} | grep 'was on host3 until'")
+
+    def test_6c_undoing_the_option_leaves_the_containers_their_dns(self):
+        host = self.third
+        host.sh("weave setup --named --remove")
+        host.eventually("! getent hosts host1")
+        host.sh("getent hosts host1.hosts.weave.local; weave status --check --wait 30s")
+        self.assertIn("weave setup docker", host.sh("weave setup --remove"))
+        self.assertIn("DNS server was turned off", host.sh("! weave status --check"))
+        host.sh("weave setup docker --named; weave status --check --wait 30s; getent hosts host1")
+
     def test_7_a_reverse_proxy_follows_a_compose_service_on_two_hosts(self):
         self.start_docker(self.second)
         for host in (self.second, self.third):
@@ -141,7 +180,8 @@ class NamedHosts(OnHosts):
         # No registry is reachable, so the image is made of Debian's nginx.
         proxy.write("nginx/etc/nginx/nginx.conf", "daemon off; user root; events {}\n"
                     "http { include /etc/nginx/conf.d/*.conf; }\n")
-        proxy.sh("mkdir -p nginx/var/log/nginx nginx/var/lib/nginx nginx/run nginx/etc/nginx/conf.d;"
+        proxy.sh("mkdir -p nginx/var/log/nginx nginx/var/lib/nginx nginx/run"
+                 " nginx/etc/nginx/conf.d;"
                  "cp -L --parents /usr/sbin/nginx /etc/passwd /etc/group "
                  "$(ldd /usr/sbin/nginx | grep -o '/[^ ]*') nginx;"
                  """tar -cC nginx . | docker import -c 'CMD ["/usr/sbin/nginx"]' - nginx""")

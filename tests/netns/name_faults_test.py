@@ -60,8 +60,12 @@ def sources():
               lab("weave", "h1", "dns-lookup", "shop").strip() == pod_address("p1"))
         check("weave hosts says where a container is.",
               "db is on h2" in weave("h1", "hosts", "db").stderr)
-        locates("A host's bare name in a container", "h2:22", "target@h1",
+        locates("A host's bare name in a container", "h2:22", "source@h1",
                 "h2 is a host .its DNS name is h2.hosts.weave.local", source="web")
+        lab("weave", "h2", "dns-remove", ns("p2"))
+        wait_for("A name ends.", 5, lambda: not lab("weave", "h1", "dns-lookup", "db"))
+        locates("A name that has ended", f"db:{PORT}", "target@h2", r"db was on h2 until \d+ s ago",
+                source="web")
         check("dns-add warns of a wildcard.", "no wildcards" in weave(
             "h1", "dns-add", "web", "-h", "*.apps.weave.local").stderr)
 
@@ -76,7 +80,8 @@ def offline_host():
                     "db was on h2, which has been offline for", source="web")
             locates("An unknown name", f"other:{PORT}", "target@h1", "h2 is offline", source="web")
             for words in (("ping", "-c1", "db"), ("dns-lookup", "db"), ("detach", "db")):
-                check(f"weave {words[0]} says so too.", "db was on h2" in weave("h1", *words).stderr)
+                check(f"weave {words[0]} says so too.",
+                      "db was on h2" in weave("h1", *words).stderr)
         with dns.site(outside, SERVER, {"db": "192.0.2.9"}):
             check("The name is still asked upstream.",
                   dns.ask(ns("p1"), server, "db").values() == ["192.0.2.9"])

@@ -1,21 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
-// Explains a name that a container's DNS server has not resolved, by what weaver knows of it.
+// Explains a path test's trouble with a name, by what weaver knows of that name.
 #pragma once
 
+#include <optional>
 #include <string>
+#include <vector>
 
-#include "router/cli/context.h"
-#include "router/trace/core/verdict.h"
+#include "router/cli/lookup.h"
+#include "router/cli/ping/path_test.h"
 
 namespace weft::cli {
 
-// Returns true if the name's host is offline, which needs no other explanation. Otherwise it only
-// adds hints.
-bool explain_by_hosts(const Context& context, const std::string& name, trace::Finding& finding);
+// For a name for which the source's DNS server has no address. Returns true if `finding` is now the
+// whole explanation; otherwise, it may have got a hint.
+bool explain_unresolved(const PathTest& test, const Lookup& known, trace::Finding& finding);
 
-// For a name outside the mesh, on which weaver's working DNS server has given no answer, or failed.
-// Leaves the finding unchanged if weaver has no upstream server for that client.
-void blame_upstream(const Context& context, const std::string& name, const IpAddr& client,
-                    const std::string& host, trace::Finding& finding);
+// If Weft's DNS server answers the source for its own domain, but not for this name outside it.
+std::optional<trace::Finding> blame_upstream(const PathTest& test, const Resolver& own,
+                                             const IpAddr& client);
+
+// A sentence if the mesh has that name, but at none of the addresses that the source has got.
+std::string namesake_note(const Lookup& known, const std::vector<IpAddr>& addresses);
+
+// A paused container's kernel still answers, so only its host's report shows it.
+std::optional<trace::Finding> blame_paused(const PathTest& test, const IpAddr& source,
+                                           const IpAddr& target);
 
 }  // namespace weft::cli

@@ -49,6 +49,7 @@ class Steps {
     for (const IpAddr& target : targets()) {
       if (test_address(target)) continue;
       if (is_in_mesh(target)) blame_missing_network();
+      if (failed_) failed_->loss.finding.problem += namesake_;
       break;
     }
     if (error_) return *error_;
@@ -93,11 +94,19 @@ class Steps {
       error_ = resolver.error();
       return {};
     }
-    if (auto listed = trace::addresses_in_hosts_file(resolver->hosts, name); !listed.empty())
-      return found(std::move(listed), "its /etc/hosts");
-    auto addresses = ask_servers(*resolver);
-    if (failed_) explain_failed_name(*resolver);
+    auto addresses = trace::addresses_in_hosts_file(resolver->hosts, name);
+    addresses = addresses.empty() ? ask_servers(*resolver) : found(addresses, "its /etc/hosts");
+    // The host's programs may ask systemd-resolved directly, whatever resolv.conf says.
+    if (failed_ && test_.source.path == kOwnNamespace) {
+      if (auto own = resolve_on_host(name); !own.empty()) {
+        failed_.reset();
+        addresses = found(std::move(own), "this host's nsswitch.conf");
+      }
+    }
+    const Lookup known = look_up_name(test_.context, name);
+    if (failed_) explain_failed_name(*resolver, known);
     if (failed_) failed_->loss.finding.problem += resolver->notes;
+    namesake_ = namesake_note(known, resolved_);
     return addresses;
   }
 
@@ -127,49 +136,35 @@ class Steps {
     return found(std::move(addresses), dns_origin() + why + resolver.notes);
   }
 
-  void explain_failed_name(const Resolver& resolver) {
-    const auto known = mesh_knows(test_.context, test_.target.name);
-    if (!known && !test_.mesh.has_weaver() && !failed_->loss.finding.rule) {
+  void explain_failed_name(const Resolver& resolver, const Lookup& known) {
+    trace::Finding& finding = failed_->loss.finding;
+    if (!known.has_answer && !test_.mesh.has_weaver() && !finding.rule) {
       fail(Place::host,
            "weaver does not answer on this host, so Weft's DNS is down; check that weaver runs (" +
-               failed_->loss.finding.problem + ")");
+               finding.problem + ")");
       return;
     }
+    const bool exists = std::ranges::any_of(known.matches, [](const Match& match) {
+      return match.kind != "host" && !match.addresses.empty();
+    });
     // Without an answer, a cause on the way to the server comes first.
-    const bool has_reached_server = has_dns_answer_ || failed_->loss.finding.place == Place::target;
-    trace::Finding by_hosts = failed_->loss.finding;
-    const bool is_offline = explain_by_hosts(test_.context, test_.target.name, by_hosts);
-    if (has_reached_server && (is_offline || !server_failed_)) failed_->loss.finding = by_hosts;
-    if (has_reached_server && is_offline) return;
-    const bool lacks_answer = !has_dns_answer_ || server_failed_;
-    if (!known.value_or(false) && lacks_answer && explain_upstream(resolver)) return;
-    compare_with_mesh_dns(resolver);
-    if (known.value_or(false)) blame_missing_network();
+    const bool has_reached_server = has_dns_answer_ || finding.place == Place::target;
+    if (!has_reached_server || !explain_unresolved(test_, known, finding)) {
+      const bool may_be_upstream = !exists && !finding.rule && (!has_dns_answer_ || server_failed_);
+      if (auto upstream = may_be_upstream ? upstream_finding(resolver) : std::nullopt) {
+        finding = std::move(*upstream);
+        return;
+      }
+      compare_with_mesh_dns(resolver);
+    }
+    if (exists) blame_missing_network();
   }
 
-  // If Weft's server answers for its own domain but not for this name, it waits for another one.
-  bool explain_upstream(const Resolver& own) {
+  std::optional<trace::Finding> upstream_finding(const Resolver& resolver) {
     const auto mesh = mesh_resolver(test_.context);
-    if (!mesh || failed_->loss.finding.rule || mesh->search.domains.empty() ||
-        (own.server != mesh->server && !own.server->loopback()))
-      return false;
+    if (!mesh) return std::nullopt;
     const auto way = linux_net::find_next_hop(nl_, {.to = *mesh->server});
-    if (!way || !way->source) return false;
-    const auto answers = [&](const std::string& name) {
-      trace::FlowSpec spec{.probe = {ProbeKind::datagram, 0, *mesh->server},
-                           .source = *way->source,
-                           .port = kDnsServerPort,
-                           .query = trace::write_dns_query(static_cast<std::uint16_t>(rng_.next()),
-                                                           dns::with_dot(name), Family::ipv4)};
-      Flows flows;
-      if (!open(std::move(spec), flows)) return false;
-      send(flows, kSendsMax / 2);
-      return !trace::parse_dns_answer(flows.front().answer()).failed;
-    };
-    if (!answers(mesh->search.domains.front()) || answers(test_.target.name)) return false;
-    blame_upstream(test_.context, test_.target.name, *way->source, test_.mesh.self().label,
-                   failed_->loss.finding);
-    return failed_->loss.finding.place == Place::outside;
+    return way && way->source ? blame_upstream(test_, resolver, *way->source) : std::nullopt;
   }
 
   std::string dns_origin() const {
@@ -181,6 +176,7 @@ class Steps {
   std::vector<IpAddr> found(std::vector<IpAddr> all, const std::string& origin) {
     std::ranges::sort(all);
     all.erase(std::unique(all.begin(), all.end()), all.end());
+    resolved_ = all;
     if (std::ranges::any_of(all, &IpAddr::is_ipv4))
       std::erase_if(all, [this](const IpAddr& one) { return !one.is_ipv4() && !is_in_mesh(one); });
     const std::size_t untested = all.size() - std::min(all.size(), kAddressesTested);
@@ -326,6 +322,8 @@ class Steps {
     }
     const std::string count = std::to_string(test_.count);
     if (!succeed(way, flows)) return false;
+    if (auto paused = blame_paused(test_, *way.hop.source, way.target))
+      return fail(paused->place, std::move(paused->problem), paused->host);
     if (retries_ != 0 && is_tcp) {
       if (auto loss = find_dropped_backend(test_.mesh, test_.source, spec_for(way, ProbeKind::syn),
                                            kBackendTriesPerFlow * test_.count)) {
@@ -463,6 +461,8 @@ class Steps {
   std::string step_;
   IpAddr dns_server_;
   std::string dns_name_;
+  std::vector<IpAddr> resolved_;  // all addresses of the name
+  std::string namesake_;
   int retries_ = 0;                                      // of the last call of send()
   bool has_dns_answer_ = false, server_failed_ = false;  // of the last call of look_up()
   bool traces_ = true;
@@ -472,19 +472,6 @@ class Steps {
 };
 
 }  // namespace
-
-std::optional<PingTarget> PingTarget::parse(const std::string& text) {
-  if (IpAddr::parse(text)) return PingTarget{text};
-  if (const auto at = Endpoint::parse(text); at && at->port != 0)
-    return PingTarget{at->ip.text(), at->port};
-  const auto parts = split(text, ':');
-  const std::uint64_t port = parts.size() == 2 ? parse_u64(parts[1]).value_or(0) : 0;
-  if ((parts.size() > 1 && (port == 0 || port > UINT16_MAX)) || parts[0].empty() ||
-      !dns::is_domain_name(dns::with_dot(parts[0]))) {
-    return std::nullopt;
-  }
-  return PingTarget{std::string(parts[0]), static_cast<std::uint16_t>(port)};
-}
 
 Result<std::optional<FailedStep>, Failure> test_path(const PathTest& test) {
   auto nl = linux_net::Netlink::open(test.source.ns);

@@ -6,11 +6,13 @@
 #include "base/json/dump.h"
 #include "base/json/json.h"
 #include "base/printable.h"
+#include "base/text.h"
 #include "router/cli/api.h"
 #include "router/cli/host_list.h"
 #include "router/cli/ping/path_test.h"
 #include "router/cli/ping/rule_notes.h"
 #include "router/cli/setup/firewall_remedy.h"
+#include "router/dns/core/domain_name.h"
 
 namespace weft::cli {
 namespace {
@@ -103,6 +105,19 @@ void add_failure(const PathTest& test, const FailedStep& failed, PathJson& out) 
 }
 
 }  // namespace
+
+std::optional<PingTarget> PingTarget::parse(const std::string& text) {
+  if (IpAddr::parse(text)) return PingTarget{text};
+  if (const auto at = Endpoint::parse(text); at && at->port != 0)
+    return PingTarget{at->ip.text(), at->port};
+  const auto parts = split(text, ':');
+  const std::uint64_t port = parts.size() == 2 ? parse_u64(parts[1]).value_or(0) : 0;
+  if ((parts.size() > 1 && (port == 0 || port > UINT16_MAX)) || parts[0].empty() ||
+      !dns::is_domain_name(dns::with_dot(parts[0]))) {
+    return std::nullopt;
+  }
+  return PingTarget{std::string(parts[0]), static_cast<std::uint16_t>(port)};
+}
 
 ExitCode ping_from(const Context& context, const PingFromOptions& options) {
   const auto target = PingTarget::parse(options.target);

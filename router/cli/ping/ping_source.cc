@@ -147,15 +147,6 @@ std::optional<Resolver> mesh_resolver(const Context& context) {
   return Resolver{.server = server, .search = search_rules_in("search " + *domain)};
 }
 
-std::optional<bool> mesh_knows(const Context& context, const std::string& name) {
-  const Api api(context);
-  const auto domain = api.ask({.target = "/domain", .timeout = kLookupTimeout});
-  if (!domain) return domain.error().status == 0 ? std::nullopt : std::optional(false);
-  return std::ranges::any_of(look_up_name(context, name).matches, [](const Match& match) {
-    return match.kind != "host" && !match.addresses.empty();
-  });
-}
-
 Result<Resolver, Failure> resolver_of(const Context& context, const PingSource& source) {
   const auto text = etc_file_of(source, "resolv.conf");
   Resolver own = parse_resolver(text.value_or(""));

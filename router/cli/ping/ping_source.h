@@ -31,8 +31,6 @@ struct Resolver {
 // From the container's own files; without them, the cluster's DNS or Weft's.
 Result<Resolver, Failure> resolver_of(const Context& context, const PingSource& source);
 std::optional<Resolver> mesh_resolver(const Context& context);
-// Whether Weft's DNS has that name. Nothing: weaver does not answer.
-std::optional<bool> mesh_knows(const Context& context, const std::string& name);
 
 struct FoundPod {
   std::string node;

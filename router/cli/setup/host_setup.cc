@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/cli/setup/host_setup.h"
 
+#include <thread>
+
 #include <CLI/CLI.hpp>
 
 #include "base/json/dump.h"
@@ -8,9 +10,11 @@
 #include "base/printable.h"
 #include "base/text.h"
 #include "router/cli/launch.h"
+#include "router/cli/lookup.h"
 #include "router/cli/names.h"
 #include "router/cli/setup/dns_probe.h"
 #include "router/cli/setup/docker_info.h"
+#include "router/cli/setup/docker_setup.h"
 #include "router/cli/setup/runtime_setup.h"
 #include "router/cli/weaver_options.h"
 #include "router/dns/core/host_names.h"
@@ -36,6 +40,16 @@ OwnName own_name(const Api& api) {
 Result<std::string, Failure> open_server(const Api& api, const std::string& use) {
   return api.await(
       {.method = "PUT", .target = "/dns", .form = {{use, "true"}}, .timeout = kHostSetupPatience});
+}
+
+// systemd-resolved may take a moment to use a new interface.
+bool resolves_soon(const std::string& name) {
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(3);
+  while (resolve_on_host(name).empty()) {
+    if (std::chrono::steady_clock::now() > end) return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds(200));
+  }
+  return true;
 }
 
 void mention_access_rules(const Context& context) {
@@ -85,6 +99,10 @@ ExitCode remove_host_setup(const Context& context) {
     return ExitCode::done;
   }
   SetupSteps(context, false).say("This host no longer serves DNS.");
+  if (!docker_block(api).empty()) {
+    context.err << "weave: Docker's containers here no longer resolve names on other hosts. To "
+                   "restore that, run: weave setup docker\n";
+  }
   return ExitCode::done;
 }
 
@@ -122,10 +140,15 @@ ExitCode name_host(const Context& context) {
     context.out << dump_json(out, 4) << "\n";
   }
   SetupSteps(context, false).say(reachability_notice(context));
-  if (!answer) {
+  if (!answer || !resolves_soon(own.name)) {
     const std::string& domain = names->domain();
-    context.err << "weave: " << answer.error().text
-                << "\nTo resolve other hosts' names here, install systemd-resolved, or add these "
+    context.err << "weave: "
+                << (answer ? "this host's programs do not use systemd-resolved"
+                           : answer.error().text)
+                << "\nTo resolve other hosts' names here, "
+                << (answer ? "make /etc/resolv.conf a link to /run/systemd/resolve/stub-resolv.conf"
+                           : "install systemd-resolved")
+                << ", or add these "
                    "lines at the top of /etc/resolv.conf (if it has a search line, extend that):\n"
                 << "  nameserver " << server << "\n  search " << dns::kShortZone
                 << domain.substr(0, domain.size() - 1) << "\n";
@@ -133,6 +156,20 @@ ExitCode name_host(const Context& context) {
   if (const auto info = docker_info(api)) warn_if_ssh_is_dropped(context, info->bridge);
   mention_access_rules(context);
   return ExitCode::done;
+}
+
+ExitCode end_short_names(const Context& context) {
+  const Api api(context);
+  // An older weaver would ignore the parameter, and stop serving DNS.
+  if (own_name(api).is_named) {
+    const auto answer = api.ask({.method = "DELETE", .target = "/dns?named=true"});
+    if (!answer) return context.fail(answer.error());
+  }
+  if (own_name(api).is_named)
+    return context.fail("weaver was started with --named: see /etc/weave/weaver.conf");
+  return context.report(
+      "This host does not resolve short names of hosts. The mesh reaches it for as long as it has "
+      "a mesh address; see docs/host-services.md.");
 }
 
 bool is_named_host(const Context& context) {

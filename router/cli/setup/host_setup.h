@@ -21,6 +21,8 @@ Context with_local_weaver(Context context);
 void add_named_option(CLI::App& app, bool& named);
 // Gives this host an address and a name, and lets it resolve the names of other hosts.
 ExitCode name_host(const Context& context);
+// The host keeps its address and its DNS server, which containers may need.
+ExitCode end_short_names(const Context& context);
 bool is_named_host(const Context& context);
 // Says that a mesh address has made this host reachable, and by which name.
 std::string reachability_notice(const Context& context);

@@ -103,6 +103,15 @@ ExitCode set_up(const Context& context, const SetupOptions& options) {
 // --named includes all of `weave setup host`, but not its warnings about containers.
 ExitCode set_up_named(const Context& context, const SetupOptions& options) {
   const bool is_host_only = options.part.empty() || options.part == "host";
+  if (options.remove) {
+    if (!is_host_only || has_docker_options(options.docker)) {
+      context.err << "weave setup: --named --remove takes no runtime or other options\n";
+      return ExitCode::usage;
+    }
+    if (!options.docker.print) return end_short_names(context);
+    say(context, "would remove the search domain for hosts' names");
+    return ExitCode::done;
+  }
   if (is_host_only && !options.docker.print && !has_docker_options(options.docker))
     return name_host(context);
   if (const ExitCode code = set_up(context, options); code != ExitCode::done) return code;
@@ -143,7 +152,7 @@ Action declare_setup(CLI::App& app) {
   app.add_flag("--print", options->docker.print,
                "Show what would change, without changing anything");
   add_named_option(app, options->named);
-  app.add_flag("--remove", options->remove, "Undo the setup")->excludes("--named");
+  app.add_flag("--remove", options->remove, "Undo the setup");
   return [options](const Context& context) {
     options->docker.says_reachable = !options->named;
     return options->named ? set_up_named(context, *options) : set_up(context, *options);

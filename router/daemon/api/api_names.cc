@@ -162,7 +162,8 @@ void open_server(const ApiCall& call) {
 }
 
 void close_server(const ApiCall& call) {
-  call.control.names()->close_server();
+  NameControl& names = *call.control.names();
+  call.request().parameter("named") == "true" ? names.end_short_names() : names.close_server();
   call.reply_when_saved(Saved::name_server, empty_reply(204));
 }
 

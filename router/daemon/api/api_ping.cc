@@ -130,6 +130,8 @@ Result<std::vector<HostReach>, Failure> find_host(const Snapshot& snapshot,
     for (const NameMatch& match : matches) {
       if (match.host.known()) behind.insert(match.host);
     }
+    if (!matches.empty() && matches.front().kind == NameMatch::Kind::ended)
+      return Failure{matches.front().text, 404};
     if (behind.empty() && !matches.empty())
       return Failure{matches.front().text + "; to test it, use weave ping --from", 400};
     if (behind.empty()) {

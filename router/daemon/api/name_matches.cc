@@ -100,9 +100,16 @@ class NameMatcher {
       const std::string what = host.name == snapshot_.mesh.name ? place
                                : place == shown_                ? "a host"
                                                                 : "the host " + place;
-      add({.kind = NameMatch::Kind::host, .host = host.name, .addresses = host.mesh_addresses},
+      add({.kind = NameMatch::Kind::host, .host = host.name, .addresses = named_addresses(host)},
           "is " + what + dns_note(host.name));
     }
+  }
+
+  std::vector<IpAddr> named_addresses(const health::Host& host) const {
+    if (names_ == nullptr) return {};
+    const auto* name = names_->host_names().find(dns::host_label(host.nickname));
+    return name != nullptr && name->holders == std::vector{host.name} ? name->addresses
+                                                                      : std::vector<IpAddr>();
   }
 
   std::string dns_note(PeerName peer) const {
@@ -131,15 +138,25 @@ class NameMatcher {
   void add_entries() {
     if (names_ == nullptr) return;
     std::vector<PeerName> departed;
+    std::vector<dns::Entry> ended;
     for (const std::string& name : candidates()) {
       const KnownName known = names_->find(name);
       if (!known.entries.empty()) return add_living(known.entries);
       departed.insert(departed.end(), known.departed.begin(), known.departed.end());
+      ended.insert(ended.end(), known.ended.begin(), known.ended.end());
     }
     for (const PeerName host : departed) {
       if (is_offline(host))
         add({.kind = NameMatch::Kind::container, .host = host}, "was on " + where(host));
     }
+    if (!out_.empty() || ended.empty()) return;
+    const dns::Entry& last = *std::ranges::max_element(ended, {}, &dns::Entry::tombstone);
+    const std::chrono::seconds age(
+        std::clamp<std::int64_t>(snapshot_.wall.unix_seconds(snapshot_.now) - last.tombstone, 0,
+                                 2 * dns::kTombstoneSeconds));
+    add({.kind = NameMatch::Kind::ended, .host = last.origin},
+        "was on " + where(last.origin) + " until " + rough_duration(age) +
+            " ago, when its container stopped or left the network, or the name was removed");
   }
 
   void add_living(const std::vector<dns::Entry>& entries) {
@@ -173,7 +190,8 @@ class NameMatcher {
 }  // namespace
 
 std::string_view to_string(NameMatch::Kind kind) {
-  constexpr std::array<std::string_view, 4> kNames{"host", "host-name", "container", "address"};
+  constexpr std::array<std::string_view, 5> kNames{"host", "host-name", "container", "ended",
+                                                   "address"};
   return kNames.at(static_cast<std::size_t>(kind));
 }
 

@@ -19,15 +19,16 @@ struct Snapshot;
 struct NameMatch {
   enum class Kind : std::uint8_t {
     host,       // by its nickname, its peer name or the first label of its DNS name
-    host_name,  // by its DNS name; the addresses are those of the DNS answer
+    host_name,  // by its DNS name
     container,
+    ended,    // a container that had the name in the last half hour
     address,  // given as such, or registered for something that is not a container
   };
   Kind kind = Kind::address;
   PeerName host{};  // unknown: it is outside the mesh
   bool is_offline = false;
-  std::string container{};  // its ID
-  std::vector<IpAddr> addresses{};
+  std::string container{};          // its ID
+  std::vector<IpAddr> addresses{};  // to which its DNS name resolves
   std::string text{};  // for people: "db was on h2, which has been offline for 4 minutes"
 };
 std::string_view to_string(NameMatch::Kind kind);

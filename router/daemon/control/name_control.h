@@ -17,6 +17,7 @@ namespace weft::daemon {
 
 struct KnownName {
   std::vector<dns::Entry> entries{};  // that resolve
+  std::vector<dns::Entry> ended{};    // tombstones
   std::vector<PeerName> departed{};   // hosts that had the name when they last went offline
 };
 
@@ -63,6 +64,8 @@ class NameControl {
   // IPAM is ready.
   using Opened = std::function<void(const Result<Endpoint, Failure>&)>;
   virtual void open_server(DnsUse use, Opened done) = 0;
+  // Goes back from DnsUse::named_host to DnsUse::host.
+  virtual void end_short_names() = 0;
   // Closes it, unless weaver was started with --dns.
   virtual void close_server() = 0;
 };

@@ -188,6 +188,13 @@ void NameService::give_up_on_host() {
   store_switch();
 }
 
+void NameService::end_short_names() {
+  if (!std::exchange(switch_.named, false)) return;
+  store_switch();
+  resolver_at_ = {};
+  tend_host_resolver();
+}
+
 void NameService::close_server() {
   const bool for_host = (switch_.for_host || switch_.named) && !options_.named;
   if (std::exchange(switch_, {}) != NameServerSwitch()) store_switch();
@@ -311,11 +318,14 @@ std::vector<dns::Entry> NameService::own_entries() const {
 }
 
 KnownName NameService::find(const std::string& name) const {
-  KnownName out{.entries = peer_.names()->table().entries_named(name),
-                .departed = peer_.names()->departed().hosts_with(name)};
-  std::erase_if(out.entries, [&](const dns::Entry& entry) {
-    return !entry.alive() || !owned_.allows(name, entry.address);
-  });
+  KnownName out{.departed = peer_.names()->departed().hosts_with(name)};
+  for (dns::Entry& entry : peer_.names()->table().entries_named(name)) {
+    if (!entry.alive()) {
+      out.ended.push_back(std::move(entry));
+    } else if (owned_.allows(name, entry.address)) {
+      out.entries.push_back(std::move(entry));
+    }
+  }
   return out;
 }
 

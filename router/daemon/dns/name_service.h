@@ -86,10 +86,11 @@ class NameService final : public NameControl {
                     std::function<void()> done) override;
   void remove_names(const dns::Selection& which, std::function<void()> done) override;
   void open_server(DnsUse use, Opened done) override;
+  void end_short_names() override;
   void close_server() override;
+  bool serves() const { return options_.serve || switch_.on; }
 
  private:
-  bool serves() const { return options_.serve || switch_.on; }
   bool is_named() const { return options_.named || switch_.named; }
   dns::ZoneConfig zone_config();
   void store_switch();

@@ -191,6 +191,12 @@ void compare_dns(const DockerFacts& facts, Conditions& out) {
                                        "Docker's containers need for names on other hosts; ") +
                                kSetUpAgain));
   }
+  if (facts.asks_closed_server) {
+    out.push_back(Condition::problem(
+        "dns-server-down"_code,
+        "Docker's containers cannot resolve names on other hosts, because weaver's DNS server was "
+        "turned off; run: weave setup docker"));
+  }
   if (facts.server.empty()) return;
   if (facts.queries_dropped) {
     out.push_back(Condition::problem("docker-dns-blocked"_code,
@@ -221,6 +227,22 @@ void compare_dns(const DockerFacts& facts, Conditions& out) {
             "--dns, or see --keep-dns in docs/docker.md"));
     break;
   }
+}
+
+// `weave ping --from` reads these from the host's report.
+void list_paused(const DockerFacts& facts, Conditions& out) {
+  Conditions found;
+  for (const auto& [id, container] : facts.docker.containers) {
+    if (!container.is_paused || container.running_addresses.empty()) continue;
+    found.push_back(Condition::advice(
+        "docker-container-paused"_code,
+        printable("the container " + container.name +
+                  " is paused, so its connections open but then hang; to resume it, run: docker "
+                  "unpause " +
+                  container.name),
+        container.running_addresses.front().text()));
+  }
+  append_some(out, std::move(found), "containers are paused");
 }
 
 // By network: a running container that also is on the mesh.
@@ -283,6 +305,7 @@ Conditions docker_findings(const DockerFacts& facts) {
   compare_addresses(facts, out);
   compare_dns(facts, out);
   compare_private_names(facts, out);
+  list_paused(facts, out);
   return out;
 }
 

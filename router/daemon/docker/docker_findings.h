@@ -31,6 +31,7 @@ struct DockerFacts {
   SearchRules host_search;
   std::string domain;  // without a final dot
   bool queries_dropped = false;
+  bool asks_closed_server = false;  // daemon.json lists weaver, whose DNS server is turned off
   std::optional<DockerSettings> applied{};     // by the running Docker, if known
   const dns::Directory* mesh_names = nullptr;  // null: this host answers no DNS queries
   bool needs_routed = false;  // packets for containers' addresses are meant to arrive unmasqueraded

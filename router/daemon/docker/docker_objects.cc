@@ -28,7 +28,7 @@ DockerJson parse_lean(std::string_view text) {
       "Hostname", "IPAM", "IPAMConfig", "IPAddress", "IPRange", "IPv4Address", "Id", "Internal",
       "Labels", "MacAddress", "Name", "NetworkSettings", "Networks", "Options", "Pid", "SandboxKey",
       "CapAdd", "HostConfig", "NetworkMode", "Privileged",
-      "State", "Subnet", "com.docker.network.bridge.gateway_mode_ipv4",
+      "Paused", "State", "Subnet", "com.docker.network.bridge.gateway_mode_ipv4",
       "com.docker.network.bridge.name", "com.docker.network.bridge.trusted_host_interfaces"};
   // clang-format on
   std::vector<std::string> path;  // the key at each depth
@@ -268,6 +268,7 @@ std::optional<DockerContainer> parse_container(std::string_view json_text, const
     out.running_addresses.emplace_back(*address);
     out.mac = MacAddr::parse(docker_text(docker_part(network, "MacAddress")));
     out.namespaces = namespace_paths(container);
+    out.is_paused = docker_part(docker_part(container, "State"), "Paused") == true;
     std::vector<std::string> names = common_aliases(container);
     names.insert(names.begin(), out.name);
     add_docker_names(network, id, names);
@@ -297,7 +298,8 @@ std::string docker_container_target(std::string_view id) {
 std::string docker_events_target() {
   constexpr std::string_view kEventFilters =
       R"({"type":["network","container"],)"
-      R"("event":["connect","disconnect","create","start","die","rename","destroy"]})";
+      R"("event":["connect","disconnect","create","start","die","rename","destroy",)"
+      R"("pause","unpause"]})";
   return "/events?filters=" + percent_encode(kEventFilters);
 }
 

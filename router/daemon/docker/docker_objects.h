@@ -46,6 +46,7 @@ struct DockerContainer {
   NetworkNames network_names{};  // also while it is stopped
   bool may_change_routes = false;
   std::string uses_network_of{};  // the ID of that container, for a sidecar
+  bool is_paused = false;
 };
 
 struct DockerNet {

@@ -314,22 +314,24 @@ std::optional<DockerStatus> DockerService::status(
   if (!setup_.block && !watch_) return std::nullopt;
   DockerStatus out{.api = options_.docker_api, .block = setup_.block, .follows = follows()};
   if (!watch_ || changing_) return out;
-  DockerFacts facts{.bridge = options_.bridge,
-                    .block = setup_.block,
-                    .owned = control_.owned(),
-                    .exposed = {},
-                    .subnet6 = {},
-                    .docker = watch_->state(),
-                    .settings = settings_,
-                    .server = names_.server() ? own_server() : "",
-                    .added_servers = setup_words(setup_.servers),
-                    .added_search = setup_words(setup_.search),
-                    .added_options = setup_words(setup_.options),
-                    .host_servers = host_servers_,
-                    .host_search = host_servers::search_rules(),
-                    .domain = bare_domain(options_),
-                    .queries_dropped = queries_.dropped(),
-                    .applied = process_.applied_settings()};
+  DockerFacts facts{
+      .bridge = options_.bridge,
+      .block = setup_.block,
+      .owned = control_.owned(),
+      .exposed = {},
+      .subnet6 = {},
+      .docker = watch_->state(),
+      .settings = settings_,
+      .server = names_.server() ? own_server() : "",
+      .added_servers = setup_words(setup_.servers),
+      .added_search = setup_words(setup_.search),
+      .added_options = setup_words(setup_.options),
+      .host_servers = host_servers_,
+      .host_search = host_servers::search_rules(),
+      .domain = bare_domain(options_),
+      .queries_dropped = queries_.dropped(),
+      .asks_closed_server = options_.dns.names && !names_.serves() && !own_server().empty(),
+      .applied = process_.applied_settings()};
   for (const Exposed& own : network_.exposed())
     facts.exposed.push_back(own.address);
   if (names_.server() && peer_.names() != nullptr)

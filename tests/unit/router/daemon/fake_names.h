@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "router/daemon/control/name_control.h"
-#include "router/dns/core/departed_names.h"
 #include "router/dns/core/domain_name.h"
 
 namespace weft::daemon::fake {
@@ -25,7 +24,7 @@ class FakeNames final : public NameControl {
   std::vector<std::string> upstream_servers(const IpAddr&) const override { return {"192.0.2.53"}; }
   std::vector<dns::Entry> own_entries() const override { return table.own_entries(); }
   KnownName find(const std::string& name) const override {
-    KnownName out{table.entries_named(name), departed.hosts_with(name)};
+    KnownName out{.entries = table.entries_named(name)};
     std::erase_if(out.entries, [](const dns::Entry& entry) { return !entry.alive(); });
     return out;
   }
@@ -49,10 +48,10 @@ class FakeNames final : public NameControl {
     at = Endpoint::parse("10.32.0.1:53");
     done(*at);
   }
+  void end_short_names() override {}
   void close_server() override { at.reset(); }
 
   dns::Table table;
-  dns::DepartedNames departed;
   dns::HostNames hosts;
   dns::UnixTime now = 1'795'373'905;  // of the recording
   std::optional<Endpoint> at;
