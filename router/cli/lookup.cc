@@ -11,7 +11,7 @@
 #include "router/host/linux/addr.h"
 #include "router/host/linux/addresses_in_use.h"
 #include "router/host/linux/link.h"
-#include "router/io/resolver.h"
+#include "router/host/process/child.h"
 
 namespace weft::cli {
 namespace {
@@ -89,17 +89,19 @@ Lookup look_up_name(const Context& context, const std::string& name) {
   return out;
 }
 
+// The archive brings its own C library, which cannot load the host's modules of nsswitch.conf.
 std::vector<IpAddr> resolve_on_host(const std::string& name) {
-  io::EventLoop loop;
-  io::Resolver resolver(loop);
+  const auto getent = process::find_program(process::path_folders(), "getent");
+  if (!getent) return {};
+  const auto end = process::run_child({.program = *getent,
+                                       .arguments = {"--", "ahosts", name},
+                                       .environment = {},
+                                       .input = "",
+                                       .timeout = kNameLookupTimeout});
+  if (!end) return {};
   std::vector<IpAddr> out;
-  resolver.resolve(name, SocketFamilies{.ipv4 = true, .ipv6 = true},
-                   [&](const Result<std::vector<Endpoint>>& found) {
-                     for (const Endpoint& at : found ? *found : std::vector<Endpoint>())
-                       out.push_back(at.ip);
-                     loop.stop();
-                   });
-  loop.run_for(kNameLookupTimeout);
+  for (const std::string_view line : split(end->out, '\n'))
+    if (const auto ip = IpAddr::parse(line.substr(0, line.find(' ')))) out.push_back(*ip);
   return out;
 }
 
