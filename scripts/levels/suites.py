@@ -51,6 +51,7 @@ MIXED = ("access_faults.released_weft", "access_owners.released_weft", "big_tcp.
          "end_to_end.older_relay", "end_to_end.unsigned_record", "failover.older_peer",
          "failover.rollback", "fastdp_secret.taken_over",
          "fence.older_version", "forward.upgrade_and_rollback", "heal.without_the_first_host",
+         "host_names.older_host",
          "hosts.older_host", "hosts.rolling_upgrade", "invitations.older_members",
          "ipv6.host_by_host", "ipv6_change.beside_a_release", "nat.versions", "ping_older",
          "policy_ipv6.test_versions", "policy_others.test_versions", "poor_links.dead_flow",

@@ -129,7 +129,7 @@ class Endpoints(unittest.TestCase):
     def setUp(self):
         served = set()
         for name in ("api.cc", "api_docker.cc", "api_ipam.cc", "api_names.cc", "api_status.cc",
-                     "api_ping.cc", "map_routes.cc"):
+                     "api_lookup.cc", "api_ping.cc", "map_routes.cc"):
             text = read(f"router/daemon/api/{name}")
             table = re.search(r"constexpr std::array k\w+Routes\{(.*?)^\};", text,
                               re.MULTILINE | re.DOTALL)[1]

@@ -208,18 +208,19 @@ def host_firewall():
 
 
 def older_host():
+    if not released.DIRECTORY or not released.has_option("--extra-port"):
+        return print("SKIP: older host: the lab's hosts need WEFT_RELEASED, with --extra-port")
     with sites("site public h1 h2", init=("--named",)) as lab:
         first, second = lab["h1"], lab["h2"]
-        if not released.DIRECTORY:
-            return print("SKIP: older host: WEFT_RELEASED names no released version")
-        for name in ("weaver", "weave", "weave-npc", "weave-net"):
+        for name in filter(released.has, ("weaver", "weave", "weave-npc", "weave-net")):
             older = released.program(name, lab.mesh.directory).rpartition("/")[0]
         second.weave("join", "--named", lab.token())
         address = [address_of(second)]
         restart(second, older)
         restart(first)
         lab.all_healthy("A named host can be rolled back.", "h1", "h2")
-        await_name("It keeps its name.", first, "h2.hosts.weave.local", address)
+        await_name("It has a name if its version reports addresses.", first, "h2.hosts.weave.local",
+                   [] if released.is_before(0, 4, 0) else address)
         restart(second)
         await_name("After the next upgrade, it resolves short names again.", second,
                    "h1.short.weave.local", [address_of(first)])
