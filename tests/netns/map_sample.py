@@ -143,6 +143,7 @@ def _host(number, count, chance):
             "health": "ok", "conditions": [], "conditionsOmitted": 0, "reportAgeSeconds": None,
             "version": "0.1.0" if number % 7 == 5 else "0.2.0", "lastSeenSeconds": 0,
             "containerCount": len(containers), "roles": [] if number else ["admin"],
+            "meshAddresses": [f"10.{32 + number // 256}.{number % 256}.0"],
             "replaceable": False, "removable": False, "neighbors": []}
 
 

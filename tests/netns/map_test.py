@@ -47,6 +47,9 @@ def told():
     made = map_sample.sample(12)
     check("data: it has the fields of the made-up one", set(seen) == set(made)
           and set(seen["hosts"][0]) == set(made["hosts"][0]), str(sorted(seen)))
+    address = lab("weave", "h1", "expose", "--no-forward").split()
+    wait_for("The map's data has a host's mesh address.", 10, lambda: address in [
+        host["meshAddresses"] for host in json.loads(ask("h1")[2])["hosts"]])
     link = next(link for link in seen["links"] if link["state"] == "established")
     check("data: links, too", set(link) == set(made["links"][0]), str(sorted(link)))
     check("data: but not who talks to whom", seen["flows"] is None)

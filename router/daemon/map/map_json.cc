@@ -55,7 +55,11 @@ MapObject health_of(const Snapshot& snapshot, const HostReach& reached) {
   const health::Host& host = reached.member != nullptr ? *reached.member : target;
   const health::HostHealth none;
   const health::HostHealth& report = host.health ? *host.health : none;
+  std::vector<std::string> mesh_addresses;
+  for (const IpAddr& address : host.mesh_addresses)
+    mesh_addresses.push_back(address.text());
   return {{"health", std::string(host_state(host))},
+          {"meshAddresses", mesh_addresses},
           {"conditions", conditions(report.conditions)},
           {"conditionsOmitted", report.omitted_problems + report.omitted_advice},
           {"reportAgeSeconds", seconds_since(snapshot, host.stale_since)},

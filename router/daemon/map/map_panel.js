@@ -128,7 +128,8 @@ function healthRows(host) {
   return [["Health", (health[host.health] || host.health) + (isDown(host) ? "" : age)],
     host.lastSeenSeconds !== 0 && ["Last seen", lastSeen(host)],
     ["Version", host.version ? host.version + age : "unknown"],
-    host.address && ["Address", host.address]];
+    host.address && ["Address", host.address],
+    host.meshAddresses.length > 0 && ["Mesh address", host.meshAddresses.join(", ")]];
 }
 
 function pathRows(host, { self, hosts, named }) {
