@@ -129,12 +129,11 @@ std::optional<std::string> namespace_with(const IpAddr& address) {
   return found;
 }
 
-Result<std::vector<PodTarget>, Failure> find_containers(const Context& context,
-                                                        const std::string& name,
-                                                        Duration engine_timeout) {
-  auto own = find_target(name, engine_timeout);
-  if (own) return std::vector{std::move(*own)};
-  if (name.empty() || name.find('/') != std::string::npos) return own.error();
+Result<std::vector<PodTarget>, Failure> find_by_alias(const Context& context,
+                                                      const std::string& name,
+                                                      const Failure& unknown,
+                                                      Duration engine_timeout) {
+  if (name.empty() || name.find('/') != std::string::npos) return unknown;
   const Lookup known = look_up_name(context, name);
   std::vector<PodTarget> out;
   for (const Match& match : known.matches) {
@@ -142,7 +141,7 @@ Result<std::vector<PodTarget>, Failure> find_containers(const Context& context,
   }
   if (out.empty()) out = compose_containers(name, engine_timeout);
   if (!out.empty()) return out;
-  if (known.matches.empty()) return Failure{own.error().text + known.offline_note()};
+  if (known.matches.empty()) return Failure{unknown.text + known.offline_note()};
   const bool is_elsewhere = std::ranges::any_of(known.matches, [](const Match& match) {
     return match.kind == "container" && !match.is_here && !match.is_offline;
   });
@@ -152,14 +151,16 @@ Result<std::vector<PodTarget>, Failure> find_containers(const Context& context,
 }
 
 Result<PodTarget, Failure> find_container(const Context& context, const std::string& name) {
-  auto all = find_containers(context, name);
+  auto own = find_target(name);
+  if (own) return own;
+  const auto all = find_by_alias(context, name, own.error(), kEngineTimeout);
   if (!all) return all.error();
-  if (all->size() == 1) return std::move(all->front());
   std::vector<std::string> names;
   for (const PodTarget& one : *all)
     names.push_back(printable(one.name.empty() ? one.netns : one.name));
-  return Failure{printable(name) + " stands for several containers of this host; name one: " +
-                 first_few(std::move(names), ", ")};
+  return Failure{"no running container is called " + printable(name) +
+                 ", which is an alias or a Compose service of " +
+                 first_few(std::move(names), ", ") + "; give a container's own name or ID"};
 }
 
 }  // namespace weft::cli

@@ -46,12 +46,15 @@ inline constexpr const char* kOwnNamespace = "/proc/self/ns/net";
 // The network namespace of this host, or of one of its containers, that has the address.
 std::optional<std::string> namespace_with(const IpAddr& address);
 
-// The running containers of this host that `name` stands for, at least one. A container's own name,
-// a process ID or a namespace comes before any alias or Compose service.
-Result<std::vector<PodTarget>, Failure> find_containers(const Context& context,
-                                                        const std::string& name,
-                                                        Duration engine_timeout = kEngineTimeout);
-// Fails if there are several.
+// The running containers of this host that have this alias or Compose service, at least one.
+// `unknown` is why find_target() has failed.
+Result<std::vector<PodTarget>, Failure> find_by_alias(const Context& context,
+                                                      const std::string& name,
+                                                      const Failure& unknown,
+                                                      Duration engine_timeout);
+
+// For commands that change a container. An alias only improves the error, because after a
+// container has stopped, its name may stand for a replica or for another project's service.
 Result<PodTarget, Failure> find_container(const Context& context, const std::string& name);
 
 }  // namespace weft::cli

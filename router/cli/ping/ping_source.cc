@@ -54,14 +54,16 @@ Result<std::string, Failure> source_namespace(const Context& context, const std:
     return Failure{"no container on this host has " + text +
                    (known.matches.empty() ? "" : "; " + known.text())};
   }
-  const auto all = find_containers(context, text, kSourceEngineTimeout);
+  const auto own = find_target(text, kSourceEngineTimeout);
+  if (own) return own->netns;
+  const auto all = find_by_alias(context, text, own.error(), kSourceEngineTimeout);
   if (all) {
-    if (all->size() > 1) {
-      context.err << "weave: " << printable(text) << " stands for " << all->size()
-                  << " containers of this host; testing from " << printable(all->front().name)
-                  << "\n";
-    }
-    return all->front().netns;
+    const PodTarget& first = all->front();
+    context.err << "weave: " << printable(text) << " stands for " << all->size()
+                << (all->size() == 1 ? " container" : " containers")
+                << " of this host; testing from "
+                << printable(first.name.empty() ? first.netns : first.name) << "\n";
+    return first.netns;
   }
   for (const Match& match : look_up_name(context, text).matches) {
     if (match.is_here && match.is_host()) return std::string(kOwnNamespace);

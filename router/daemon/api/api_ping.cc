@@ -133,7 +133,7 @@ Result<std::vector<HostReach>, Failure> find_host(const Snapshot& snapshot,
     if (!matches.empty() && matches.front().kind == NameMatch::Kind::ended)
       return Failure{matches.front().text, 404};
     if (behind.empty() && !matches.empty())
-      return Failure{matches.front().text + "; to test it, use weave ping --from", 400};
+      return Failure{matches.front().text + "; to test it, use weave ping --from", 404};
     if (behind.empty()) {
       return Failure{"no host in the mesh is called " + printable(wanted) +
                          ", and no container; weave hosts and weave status dns list them",
