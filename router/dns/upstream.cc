@@ -9,6 +9,9 @@ namespace weft::dns {
 namespace {
 
 constexpr Duration kImpatientFor = std::chrono::seconds(2);
+constexpr Duration kPatientFor = std::chrono::minutes(30);
+
+void tell_nobody(const std::optional<Bytes>& /*answer*/) {}
 
 }  // namespace
 
@@ -30,6 +33,7 @@ bool Upstream::ask(IpAddr client, bool stream, ByteView message, const Done& don
     forwarding_.on_new_servers();
     unanswered_ = 0;
   }
+  if (parts_.loop.now() < patient_until_) haste = Haste::patient;
   dns::Forwarding::Steps steps;
   const auto question = forwarding_.on_question(parts_.loop.now(), client.last_32_bits(),
                                                 servers.size(), steps, haste);
@@ -38,11 +42,10 @@ bool Upstream::ask(IpAddr client, bool stream, ByteView message, const Done& don
   pending.message = to_bytes(message);
   pending.client_id = load_u16(message);
   pending.stream = stream;
-  pending.haste = haste;
   pending.servers = std::move(servers);
   // The query is sent all the same, because a reply to it ends the impatience.
   const bool fails_at_once = haste == Haste::hurried && parts_.loop.now() < impatient_until_;
-  pending.done = fails_at_once ? [](const std::optional<Bytes>&) {} : done;
+  pending.done = fails_at_once ? tell_nobody : done;
   store_u16(pending.message, static_cast<std::uint16_t>(parts_.rng.next()));
   carry_out(std::move(steps));
   if (fails_at_once) done(std::nullopt);
@@ -58,17 +61,16 @@ bool Upstream::is_silent() const {
 void Upstream::carry_out(dns::Forwarding::Steps steps) {
   // `steps` grows during the loop: a server that cannot be reached makes way for the next.
   for (std::size_t i = 0; i < steps.size(); ++i) {
-    const auto [question, server] = steps[i];
+    const auto [question, server, stays_open] = steps[i];
     const auto found = pending_.find(question);
     if (found == pending_.end()) continue;
-    if (!server) {
-      // A hurried query says too little about the servers to report them.
-      if (found->second.haste == Haste::patient) {
-        ++unanswered_;
-        unanswered_at_ = parts_.loop.now();
-      } else {
-        impatient_until_ = parts_.loop.now() + kImpatientFor;
-      }
+    if (stays_open) {
+      impatient_until_ = parts_.loop.now() + kImpatientFor;
+      found->second.is_late = true;
+      std::exchange(found->second.done, tell_nobody)(std::nullopt);
+    } else if (!server) {
+      ++unanswered_;
+      unanswered_at_ = parts_.loop.now();
       finish(question, std::nullopt);
     } else if (!ask_one({question, *server}, found->second)) {
       forwarding_.on_failure(parts_.loop.now(), question, *server, steps);
@@ -120,6 +122,8 @@ void Upstream::on_answer(Asked asked, ByteView answer) {
   if (rcode == dns::Rcode::server_failure || rcode == dns::Rcode::refused) {
     return on_failure(asked);
   }
+  if (found->second.is_late && rcode == dns::Rcode::ok)
+    patient_until_ = parts_.loop.now() + kPatientFor;
   Bytes out = to_bytes(answer);
   store_u16(out, found->second.client_id);
   dns::Forwarding::Steps steps;

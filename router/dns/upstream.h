@@ -56,7 +56,7 @@ class Upstream {
     Bytes message;  // with an id of our own
     std::uint16_t client_id = 0;
     bool stream = false;
-    Haste haste = Haste::patient;
+    bool is_late = false;  // for its client
     Servers servers;
     Done done;
     std::vector<std::unique_ptr<io::UdpQuestion>> datagrams;
@@ -82,6 +82,8 @@ class Upstream {
   TimePoint unanswered_at_;
   // A hurried query has got no reply, so until then, further ones do not wait for theirs.
   TimePoint impatient_until_;
+  // The servers know a former name, but were too slow for it, so no query is hurried until then.
+  TimePoint patient_until_;
   Servers servers_;  // of the latest query
   std::map<dns::OpenQuestion, Pending> pending_;
   io::TcpConnector connector_;

@@ -55,9 +55,10 @@ def sources():
             done = weave("h1", "ping", "--from", source, "web")
             check(f"For the source {source}, the command names its host.",
                   done.returncode == 1 and re.search(words, done.stderr), done.stderr)
-        lab("weave", "h1", "dns-add", "web", "-h", "shop")
-        check("Other commands take the same names.",
-              lab("weave", "h1", "dns-lookup", "shop").strip() == pod_address("p1"))
+        for words in (("detach", "web"), ("attach", "web"), ("dns-remove", "web")):
+            done = weave("h1", *words)
+            check(f"weave {words[0]} changes nothing through an alias, but names its container.",
+                  done.returncode == 1 and ns("p1") in done.stderr, done.stderr)
         check("weave hosts says where a container is.",
               "db is on h2" in weave("h1", "hosts", "db").stderr)
         locates("A host's bare name in a container", "h2:22", "source@h1",
@@ -67,7 +68,7 @@ def sources():
         locates("A name that has ended", f"db:{PORT}", "target@h2", r"db was on h2 until \d+ s ago",
                 source="web")
         check("dns-add warns of a wildcard.", "no wildcards" in weave(
-            "h1", "dns-add", "web", "-h", "*.apps.weave.local").stderr)
+            "h1", "dns-add", ns("p1"), "-h", "*.apps.weave.local").stderr)
 
 
 def offline_host():
@@ -97,6 +98,9 @@ def offline_host():
         with dns.site(outside, SERVER, {"db": "192.0.2.9"}):
             wait_for("So the server's return is noticed.", 1.5,
                      lambda: dns.ask(ns("p1"), server, "db").values() == ["192.0.2.9"])
+        with dns.site(outside, SERVER, {"db": "192.0.2.9"}, delay=0.6):
+            wait_for("A slow server that knows the name gets its time.", 5,
+                     lambda: dns.ask(ns("p1"), server, "db").values() == ["192.0.2.9"])
 
 
 def silent_upstream():
@@ -111,6 +115,9 @@ def silent_upstream():
             wait_for("A name ends.", 5, lambda: not lab("weave", "h1", "dns-lookup", "db"))
             seconds = timed_query(server, "db.lan")[1]
             check("With a search domain, it fails quickly too.", seconds < 2, f"{seconds:.2f} s")
+        with dns.site(outside, SERVER, {"web.example": SERVER}, delay=0.6):
+            check("An outside name that starts like a running container's is not hurried.",
+                  timed_query(server, "web.example")[0] == "NOERROR")
         with dns.site(outside, SERVER, {}, rcode=2):
             locates("A failing one", f"www.example:{PORT}", "outside@h1", SERVER, source="web")
         with dns.site(outside, SERVER, {"www.example": SERVER}):

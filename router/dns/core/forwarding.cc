@@ -18,9 +18,9 @@ std::optional<OpenQuestion> Forwarding::on_question(TimePoint now, Ipv4Addr clie
   query.client = client;
   query.servers = servers;
   query.haste = haste;
-  query.next = query.end =
-      now + (haste == Haste::hurried ? std::min(patience_, kHurriedPatience) : patience_);
-  due_.emplace(query.next, question);
+  query.client_waits_until = query.end = now + patience_;
+  if (haste == Haste::hurried) query.client_waits_until = now + kHurriedPatience;
+  schedule(question, query, query.end);
   shares_[client].queued.insert(question);
   start_queued(now, out);
   return question;
@@ -55,8 +55,12 @@ void Forwarding::ask_next(TimePoint now, OpenQuestion question, Query& query, St
   const bool was_silent = silent != silent_until_.end() && now < silent->second;
   const Duration wait =
       was_silent || query.haste == Haste::hurried ? kNextServerAfterSilent : kNextServerAfter;
+  schedule(question, query, query.asked == query.servers ? query.end : now + wait);
+}
+
+void Forwarding::schedule(OpenQuestion question, Query& query, TimePoint at) {
   due_.erase({query.next, question});
-  query.next = query.asked == query.servers ? query.end : std::min(now + wait, query.end);
+  query.next = std::min({at, query.client_waits_until, query.end});
   due_.emplace(query.next, question);
 }
 
@@ -106,6 +110,11 @@ void Forwarding::on_deadline(TimePoint now, Steps& out) {
     Query& query = queries_.at(question);
     if (query.end <= now) {
       give_up(question, out);
+    } else if (query.client_waits_until <= now) {
+      out.push_back({.question = question, .server = {}, .stays_open = true});
+      query.client_waits_until = query.end;
+      const bool has_unasked_server = query.asked != 0 && query.asked < query.servers;
+      schedule(question, query, has_unasked_server ? now : query.end);
     } else {
       ask_next(now, question, query, out);
     }

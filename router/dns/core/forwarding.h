@@ -31,7 +31,8 @@ inline constexpr Duration kNextServerAfter = std::chrono::seconds(1);
 // one that knows the site's names, and may only have been slow.
 inline constexpr Duration kNextServerAfterSilent = std::chrono::milliseconds(100);
 inline constexpr Duration kSilenceRememberedFor = std::chrono::minutes(1);
-// The time for all servers, if the query is probably for a container that is gone.
+// How long the client waits, if the query is probably for a container that is gone. The query stays
+// open for the usual time, because a late reply shows that the servers work.
 inline constexpr Duration kHurriedPatience = std::chrono::milliseconds(300);
 
 enum class Haste : std::uint8_t { patient, hurried };
@@ -46,6 +47,7 @@ class Forwarding {
   struct Step {
     OpenQuestion question;
     std::optional<std::size_t> server;  // the one to ask now, by its place; none: give up
+    bool stays_open = false;            // only the client gives up
   };
   using Steps = std::vector<Step>;
 
@@ -73,7 +75,8 @@ class Forwarding {
     std::size_t asked = 0;  // 0: it is in the queue
     std::set<std::size_t> failed;
     TimePoint started;
-    TimePoint next;  // when another server is asked
+    TimePoint next;  // when another server is asked, or the client or the query gives up
+    TimePoint client_waits_until;
     TimePoint end;
   };
   struct Share {
@@ -84,6 +87,7 @@ class Forwarding {
   bool has_place(const Share& share) const;
   void start_queued(TimePoint now, Steps& out);
   void ask_next(TimePoint now, OpenQuestion question, Query& query, Steps& out);
+  void schedule(OpenQuestion question, Query& query, TimePoint at);
   void give_up(OpenQuestion question, Steps& out);
   void close(OpenQuestion question);
 

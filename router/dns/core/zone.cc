@@ -225,8 +225,8 @@ bool Zone::asks_for_former_name(ByteView message, Client client, bool is_upstrea
   if (client != Client::mesh || !config_.had_recently) return false;
   const auto question = parse_question(message);
   if (!question || (!has_one_label(question->name) && !is_upstream_silent)) return false;
-  const std::string& name = question->name;
-  return config_.had_recently(name.substr(0, name.find('.') + 1) + config_.domain);
+  const std::string name = question->name.substr(0, question->name.find('.') + 1) + config_.domain;
+  return config_.had_recently(name) && !look_up(name, question->type, config_.domain);
 }
 
 }  // namespace weft::dns

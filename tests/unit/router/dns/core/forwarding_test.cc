@@ -31,7 +31,7 @@ TEST_CASE("forwarding: the next server is asked after a second, and the first ma
   CHECK_FALSE(all.next_deadline().has_value());
 }
 
-TEST_CASE("forwarding: a hurried query asks all three servers, and ends after 300 ms") {
+TEST_CASE("forwarding: a hurried query asks all three servers, and its client waits 300 ms") {
   Forwarding all(5s);
   Forwarding::Steps steps;
   REQUIRE(all.on_question(kStart, kClient, 3, steps, Haste::hurried).has_value());
@@ -41,6 +41,11 @@ TEST_CASE("forwarding: a hurried query asks all three servers, and ends after 30
   CHECK(all.next_deadline() == kStart + 300ms);
   all.on_deadline(kStart + 300ms, steps);
   CHECK_FALSE(steps.back().server.has_value());
+  CHECK(steps.back().stays_open);
+  CHECK(all.next_deadline() == kStart + 5s);
+  all.on_deadline(kStart + 5s, steps);
+  CHECK_FALSE(steps.back().stays_open);
+  CHECK(all.open() == 0);
 }
 
 TEST_CASE("forwarding: without any answer the question is given up in time") {
