@@ -224,6 +224,13 @@ def older_host():
         restart(second)
         await_name("After the next upgrade, it resolves short names again.", second,
                    "h1.short.weave.local", [address_of(first)])
+        restart(second, older)
+        second.weave("setup", "--remove")
+        second.checked("weave", "setup")
+        restart(second)
+        await_name("A setup that the older version has replaced serves full names.", second,
+                   "h1.hosts.weave.local", [address_of(first)])
+        check("The option does not return.", resolve(second, "h1.short.weave.local") == [])
 
 
 main(four_commands, containers_and_hosts, renames_and_collisions, offline_hosts, refused_join,

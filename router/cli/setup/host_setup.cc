@@ -169,7 +169,7 @@ ExitCode end_short_names(const Context& context) {
     return context.fail("weaver was started with --named: see /etc/weave/weaver.conf");
   return context.report(
       "This host does not resolve short names of hosts. The mesh reaches it for as long as it has "
-      "a mesh address; see docs/host-services.md.");
+      "a mesh address; see docs/host-services.md");
 }
 
 bool is_named_host(const Context& context) {

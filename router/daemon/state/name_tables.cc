@@ -10,7 +10,9 @@ constexpr const char* kMakeNames =
     "  version INTEGER, holder TEXT, PRIMARY KEY(name, container, address)) WITHOUT ROWID";
 constexpr const char* kMakeSwitch =
     "CREATE TABLE IF NOT EXISTS name_server(is_on INTEGER, for_host INTEGER)";
-constexpr const char* kMakeNamed = "CREATE TABLE IF NOT EXISTS named_host(is_named INTEGER)";
+// The value of is_on on a named host. Older versions take it for "on", and replace it when their
+// user changes the setup, so the option does not return by itself with the next upgrade.
+constexpr std::int64_t kOnAndNamed = 2;
 constexpr const char* kMakeDocker = "CREATE TABLE IF NOT EXISTS docker(block TEXT, servers TEXT)";
 constexpr const char* kMakeSearch = "CREATE TABLE IF NOT EXISTS docker_search(domains TEXT)";
 constexpr const char* kMakeOptions = "CREATE TABLE IF NOT EXISTS docker_options(options TEXT)";
@@ -47,13 +49,10 @@ Result<> read_names(sqlite3* db, StoredState& state) {
   if (!read) return read;
   read = each_row(db, "name_server", "SELECT is_on, for_host FROM name_server",
                   [&](const Statement& row) {
-                    state.name_server = {.on = row.number(0) != 0, .for_host = row.number(1) != 0};
+                    state.name_server = {.on = row.number(0) != 0,
+                                         .for_host = row.number(1) != 0,
+                                         .named = row.number(0) == kOnAndNamed};
                   });
-  if (!read) return read;
-  // An older version may have removed the setup since.
-  read = each_row(db, "named_host", "SELECT is_named FROM named_host", [&](const Statement& row) {
-    state.name_server.named = state.name_server.on && row.number(0) != 0;
-  });
   if (!read) return read;
   read = each_row(db, "docker", "SELECT block, servers FROM docker", [&](const Statement& row) {
     state.docker = {.block = Cidr::parse(row.text(0)), .servers = row.text(1)};
@@ -92,13 +91,11 @@ bool put_name(sqlite3* db, const peer::StoreName& stored) {
 }
 
 bool put_name_server(sqlite3* db, const NameServerSwitch& wanted) {
-  if (!run_all(db, {kMakeSwitch, "DELETE FROM name_server", kMakeNamed, "DELETE FROM named_host"}))
-    return false;
+  if (!run_all(db, {kMakeSwitch, "DELETE FROM name_server"})) return false;
   Statement insert(db, "INSERT INTO name_server VALUES(?1, ?2)");
-  insert.bind(1, std::int64_t{wanted.on}).bind(2, std::int64_t{wanted.for_host}).step();
-  Statement named(db, "INSERT INTO named_host VALUES(?1)");
-  named.bind(1, std::int64_t{wanted.named}).step();
-  return !insert.failed() && !named.failed();
+  const std::int64_t is_on = wanted.on && wanted.named ? kOnAndNamed : std::int64_t{wanted.on};
+  insert.bind(1, is_on).bind(2, std::int64_t{wanted.for_host}).step();
+  return !insert.failed();
 }
 
 bool put_docker(sqlite3* db, const DockerSetup& setup) {
