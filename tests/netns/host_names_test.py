@@ -55,6 +55,7 @@ def four_commands():
         await_name("The other host resolves its name.", first, "h2.hosts.weave.local", [address], 8)
         check("It resolves the short name too.",
               resolve(first, "h2.short.weave.local") == [address])
+        check("Its own short name is left to the LAN.", resolve(first, "h1.short.weave.local") == [])
         check("dns-lookup agrees.", first.weave("dns-lookup", "h2.hosts.weave.local") == address)
         check("The address has a PTR record.",
               resolve(first, dns.reverse(address), kind="PTR") == ["h2.hosts.weave.local."])
@@ -100,10 +101,13 @@ def containers_and_hosts():
               resolve(first, "h2.hosts.weave.local", "client") == host
               and resolve(first, "h2.hosts", "client") == host)
 
-        for name in ("h2.hosts", "old.hosts", "nas.short"):
+        for name in ("h2.hosts", "h2.hosts.alias", "h2.hosts.weave.local", "old.hosts", "nas.short"):
             first.weave("dns-add", *namesake, "-h", f"{name}.weave.local")
         check("A registered name is not added to a host's.",
               resolve(first, "h2.hosts.weave.local") == host)
+        check("It captures no other form of that name.",
+              resolve(first, "h2.hosts", "client") == host
+              and resolve(first, "h2.hosts.weave.local.weave.local", "client") == [])
         check("The status says that it is hidden.", "dns-name-hidden" in first.condition_codes())
         check("Registered names in those zones keep resolving if no host has them.",
               resolve(first, "old.hosts.weave.local") == namesake
@@ -113,9 +117,17 @@ def containers_and_hosts():
 
         second.weave("expose", "--no-forward", "-h", "box")
         first.weave("dns-add", *namesake, "-h", "box")
-        first.sign("policy", "apply", "-", stdin="name box @h2\n* -> *\n@h1 -> @h2\n")
+        database = [start_container(second, "db")]
+        for name in ("db", "stopped"):
+            first.weave("dns-add", *host, "-h", name)
+        first.sign("policy", "apply", "-", stdin="* -> *\n@h1 -> @h2\n" + "".join(
+            f"name {name} @h2\n" for name in ("box", "db", "stopped")))
         await_name("A name that rules bind to a host keeps that host's address.", first,
                    "box.weave.local", host)
+        await_name("Another host cannot add that address to a container's bound name.", first,
+                   "db.weave.local", database)
+        check("Nor can it while no container has the name.",
+              resolve(first, "stopped.weave.local") == [])
         done = second.checked("weave", "setup", "--named")
         check("Under access rules, --named prints the line for SSH.",
               "-> @h2 tcp/22" in done.stderr, done.stderr)
@@ -150,7 +162,8 @@ def renames_and_collisions():
                  lambda: "not a valid DNS name" in third.weave("status"))
         lab.all_healthy("None of that is a problem.", "h1", "h2", "h3")
 
-        second.weave("setup", "--remove")
+        check("Removing the setup says that host names end too.",
+              "weave setup --named" in second.checked("weave", "setup", "--remove").stderr)
         second.weave("hide")
         await_name("The name ends with the address.", first, "db.hosts.weave.local", [], 40)
 
@@ -170,7 +183,8 @@ def offline_hosts():
                    "h3.hosts.weave.local", [], 18)
         restart(first)
         check("An offline permanent host keeps its name, also across a restart.",
-              resolve(first, "h2.short.weave.local") == address)
+              resolve(first, "h2.hosts.weave.local") == address)
+        check("Its short name is left to the LAN.", resolve(first, "h2.short.weave.local") == [])
         told = first.run("weave", "ping", "-c1", "h2.hosts.weave.local")
         check("weave ping says that it is offline.",
               told.returncode == 1 and "h2, which has been offline" in told.stderr, told.stderr)

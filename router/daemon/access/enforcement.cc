@@ -365,6 +365,14 @@ void Enforcement::rebuild_view(std::vector<rules::RoutedPrefix> routed, bool set
   mac_conflicts_ = duplicated_macs(stations_, view_.self);
   parts_.owned_names =
       enforces_ ? confirmed_names(view_, set_, parts_.options.dns.domain) : dns::OwnedNames();
+  parts_.owned_names.has_registered = [&peer = parts_.peer](PeerName host, const std::string& name,
+                                                            const IpAddr& address) {
+    return peer.names() != nullptr &&
+           std::ranges::any_of(
+               peer.names()->table().entries_named(name), [&](const dns::Entry& entry) {
+                 return entry.alive() && entry.origin == host && entry.address == address;
+               });
+  };
   agent_.set_view(
       rules::write_view(conflicts_.empty() ? view_ : without_local_duplicates(view_, conflicts_)));
 }

@@ -125,10 +125,10 @@ dns::OwnedNames confirmed_names(const rules::MeshView& view, const rules::RuleSe
   for (const auto& [name, holders] : set.file.owned_names)
     out.addresses.try_emplace(name);
   for (const rules::Host& host : view.hosts) {
-    // Reports do not list the names of `weave expose -h`.
-    for (auto& [name, addresses] : out.addresses) {
-      if (set.may_name(name, host.name, host.tags))
-        addresses.insert(host.inventory.bridge.begin(), host.inventory.bridge.end());
+    for (const auto& [name, addresses] : out.addresses) {
+      if (!set.may_name(name, host.name, host.tags)) continue;
+      for (const IpAddr& address : host.inventory.bridge)
+        out.bridges[name].emplace(address, host.name);
     }
     for (const rules::Container& container : host.inventory.containers) {
       for (const std::string& name : container.names) {

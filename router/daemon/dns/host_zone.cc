@@ -34,6 +34,10 @@ const dns::HostNames& HostZone::names() const {
   return names_;
 }
 
+PeerName HostZone::self() const {
+  return parts_.node.name();
+}
+
 bool HostZone::is_in_range(const IpAddr& address) const {
   const auto& ipam = parts_.options.ipam;
   const auto number = ipam ? ipam->mapping.number_of(address) : std::nullopt;
@@ -67,8 +71,8 @@ std::string HostZone::obstacle() const {
       name->holders, [this](PeerName peer) { return peer != parts_.node.name(); });
   if (other == name->holders.end()) return "";
   return "the name " + full_name(label) + " is also claimed by the host " +
-         peer_label(*other, parts_.table.nickname(*other)) + "; " + std::string(kRename) +
-         ", or remove that host with weave rmpeer if it is gone for good";
+         peer_label(*other, parts_.table.nickname(*other)) + "; on either host, " +
+         std::string(kRename) + ", or remove that host with weave rmpeer if it is gone for good";
 }
 
 std::string HostZone::hidden_entry(const dns::Directory& registered) const {

@@ -38,6 +38,7 @@ class HostZone {
   std::string obstacle() const;
   // One registered name that a host's name hides; empty if there is none.
   std::string hidden_entry(const dns::Directory& registered) const;
+  PeerName self() const;
   bool is_in_range(const IpAddr& address) const;
 
  private:

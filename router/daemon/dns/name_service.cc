@@ -220,6 +220,7 @@ dns::ZoneConfig NameService::zone_config() {
           .owned = &owned_,
           .hosts = [this]() -> const dns::HostNames& { return hosts_.names(); },
           .is_named = [this] { return is_named(); },
+          .self = hosts_.self(),
           .had_recently =
               [this](const std::string& name) {
                 return peer_.names()->had_recently(loop_.now(), name);

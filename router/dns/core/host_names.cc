@@ -37,6 +37,7 @@ HostNames::HostNames(const std::vector<NamedHost>& hosts) {
     name.holders.push_back(host.peer);
     // The addresses of ephemeral hosts are reused.
     const bool resolves = name.holders.size() == 1 && (host.online || !host.ephemeral);
+    name.is_online = host.online;
     name.addresses = resolves ? host.addresses : std::vector<IpAddr>();
   }
   for (const auto& [label, name] : names_) {

@@ -36,6 +36,7 @@ class HostNames {
     std::vector<IpAddr> addresses;  // Empty: the name does not resolve.
     // Some host with this label has an address, so the name hides entries of the table.
     bool is_in_use = false;
+    bool is_online = false;
   };
   using Names = std::map<std::string, Name, std::less<>>;
 

@@ -14,7 +14,11 @@ bool OwnedNames::allows(std::string_view name, const IpAddr& address) const {
     const std::string suffix = std::string(".").append(infix).append(domain);
     if (!name.ends_with(suffix)) continue;
     const auto owned = addresses.find(name.substr(0, name.size() - suffix.size()));
-    if (owned != addresses.end()) return owned->second.contains(address);
+    if (owned == addresses.end()) continue;
+    if (!owned->second.empty()) return owned->second.contains(address);
+    const auto hosts = bridges.find(owned->first);
+    return hosts != bridges.end() && hosts->second.contains(address) && has_registered &&
+           has_registered(hosts->second.at(address), std::string(name), address);
   }
   return true;
 }

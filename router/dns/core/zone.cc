@@ -99,12 +99,11 @@ std::optional<Records> Zone::fallback(const Question& question, Client client,
   }
   // A server that has failed may know the name.
   if (client != Client::mesh || why == Unanswered::failure) return std::nullopt;
-  if (auto found = look_up(registered_name(name, config_.domain), question.type, ".")) return found;
-  if (is_below(name, kHostsZone)) {
-    const HostNames::Name* host = hosts().find(without_domain(name, kHostsZone));
-    if (host == nullptr || host->addresses.empty()) return std::nullopt;
+  if (const HostNames::Name* host = host_in(name, kHostsZone); host != nullptr && host->is_in_use) {
+    if (host->addresses.empty()) return std::nullopt;
     return records_of(host->addresses, question.type, ".");
   }
+  if (auto found = look_up(registered_name(name, config_.domain), question.type, ".")) return found;
   if (!is_below(name, kNetworkSuffix)) return std::nullopt;
   const std::string container = without_domain(name, kNetworkSuffix);
   return look_up(registered_name(container, config_.domain), question.type, ".");
@@ -126,15 +125,27 @@ std::optional<Records> Zone::look_up_host(const std::string& name, std::uint16_t
   const std::string& domain = config_.domain;
   const std::string relative = without_domain(name, domain) + ".";
   // Only the host itself sees the mirror, because Docker copies its search list into containers.
-  const bool is_short = is_below(relative, kShortZone) && client == Client::host &&
-                        config_.is_named && config_.is_named();
-  if (!is_short && !is_below(relative, kHostsZone)) return std::nullopt;
-  const HostNames::Name* host =
-      hosts().find(without_domain(relative, is_short ? kShortZone : kHostsZone));
+  if (is_below(relative, kShortZone) && client == Client::host && config_.is_named &&
+      config_.is_named()) {
+    // The LAN may know the name too. Its answer is the better one for the host's own name, which
+    // `hostname -f` looks up, and for a host that the mesh cannot reach.
+    const HostNames::Name* host = host_in(relative, kShortZone);
+    if (host != nullptr && host->is_online && !host->addresses.empty() &&
+        host->holders.front() != config_.self)
+      return records_of(host->addresses, type, domain);
+    // An entry in the search domain could capture any name of the host's LAN.
+    return nothing(Rcode::no_such_name, domain);
+  }
+  const HostNames::Name* host = host_in(relative, kHostsZone);
   if (host != nullptr && !host->addresses.empty()) return records_of(host->addresses, type, domain);
-  // An entry in the search domain could capture any name of the host's LAN.
-  if (is_short || (host != nullptr && host->is_in_use)) return nothing(Rcode::no_such_name, domain);
+  // A resolver may append its search domain to a host's full name.
+  if (host == nullptr) host = host_in(relative, std::string(kHostsZone) + domain);
+  if (host != nullptr && host->is_in_use) return nothing(Rcode::no_such_name, domain);
   return std::nullopt;
+}
+
+const HostNames::Name* Zone::host_in(const std::string& name, std::string_view zone) const {
+  return is_below(name, zone) ? hosts().find(without_domain(name, zone)) : nullptr;
 }
 
 const HostNames& Zone::hosts() const {

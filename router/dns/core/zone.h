@@ -24,6 +24,7 @@ struct ZoneConfig {
   const OwnedNames* owned = nullptr;          // outlives the zone; null: any host may give any name
   std::function<const HostNames&()> hosts{};  // empty: there are none
   std::function<bool()> is_named{};           // whether this host resolves hosts' short names
+  PeerName self{};
   std::function<bool(const std::string&)> had_recently{};  // a full name
 };
 
@@ -85,6 +86,7 @@ class Zone {
   std::optional<Records> look_up_host(const std::string& name, std::uint16_t type,
                                       Client client) const;
   const HostNames& hosts() const;
+  const HostNames::Name* host_in(const std::string& name, std::string_view zone) const;
   Records records_of(std::vector<IpAddr> addresses, std::uint16_t type, std::string zone) const;
   std::string name_of(const IpAddr& address) const;  // empty: it has none
   std::optional<Records> reverse(const Question& question) const;
