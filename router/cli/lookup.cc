@@ -84,21 +84,24 @@ Lookup look_up_name(const Context& context, const std::string& name) {
   if (!answer.is_object()) return {.has_answer = body || body.error().status != 0};
   Lookup out{.has_answer = true, .offline_hosts = strings_at(answer, "offlineHosts")};
   for (const nlohmann::json& one : answer.value("matches", nlohmann::json::array())) {
-    if (one.is_object()) out.matches.push_back(parse_match(one));
+    if (!one.is_object()) continue;
+    out.matches.push_back(parse_match(one));
+    if (out.former_address.empty()) out.former_address = printable(one.value("former", ""));
   }
   return out;
 }
 
 // The archive brings its own C library, which cannot load the host's modules of nsswitch.conf.
-std::vector<IpAddr> resolve_on_host(const std::string& name) {
+std::optional<std::vector<IpAddr>> resolve_on_host(const std::string& name) {
+  constexpr int kUnknownName = 2;  // getent's exit status
   const auto getent = process::find_program(process::path_folders(), "getent");
-  if (!getent) return {};
+  if (!getent) return std::nullopt;
   const auto end = process::run_child({.program = *getent,
                                        .arguments = {"--", "ahosts", name},
                                        .environment = {},
                                        .input = "",
                                        .timeout = kNameLookupTimeout});
-  if (!end) return {};
+  if (!end || (end->exit_code != 0 && end->exit_code != kUnknownName)) return std::nullopt;
   std::vector<IpAddr> out;
   for (const std::string_view line : split(end->out, '\n'))
     if (const auto ip = IpAddr::parse(line.substr(0, line.find(' ')))) out.push_back(*ip);

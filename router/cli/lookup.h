@@ -26,6 +26,7 @@ struct Lookup {
   bool has_answer = false;  // from weaver
   std::vector<Match> matches{};
   std::vector<std::string> offline_hosts{};
+  std::string former_address{};  // a sentence, if the name has recently lost one of its addresses
 
   // "web is on h2; web is on h3"
   std::string text() const;
@@ -38,8 +39,8 @@ struct Lookup {
 // Empty if weaver does not answer.
 Lookup look_up_name(const Context& context, const std::string& name);
 
-// What this host's programs get, within two seconds. Empty if that fails.
-std::vector<IpAddr> resolve_on_host(const std::string& name);
+// What this host's programs get. Nothing: it has no getent, or that takes over two seconds.
+std::optional<std::vector<IpAddr>> resolve_on_host(const std::string& name);
 
 inline constexpr const char* kOwnNamespace = "/proc/self/ns/net";
 

@@ -149,7 +149,43 @@ class NamedHosts(OnHosts):
         host.sh("mv /etc/resolv.link /etc/resolv.conf; mv nsswitch.conf /etc")
         self.assertNotIn("systemd-resolved", host.sh("weave setup --named"))
 
-    def test_6b_the_path_test_finds_a_paused_container_and_a_stopped_one(self):
+    def test_6b_the_path_test_sees_what_the_programs_of_the_source_see(self):
+        host = self.first
+        host.sh("cp /etc/nsswitch.conf .; sed -i 's/^hosts:.*/hosts: files/' /etc/nsswitch.conf")
+        said = self.ping(host, "host1", "db.weave.local:80")
+        host.sh("mv nsswitch.conf /etc; systemctl mask --runtime --now systemd-resolved")
+        self.assertIn("check the line hosts: in /etc/nsswitch.conf", said)
+        said = self.ping(host, "host1", "host2:22")
+        host.sh("systemctl unmask --runtime systemd-resolved; systemctl start systemd-resolved")
+        self.assertIn("systemctl status systemd-resolved", said)
+        self.assert_logs_in()
+
+        host = self.third
+        host.sh(f"docker run -d --name vpn --network weave -e http_proxy=http://u:secret@p {IMAGE};"
+                f"docker run -d --name rider --network container:vpn {IMAGE} busybox sleep 300;"
+                "docker network create --internal closed;"
+                f"docker run -d --name inner --network closed {IMAGE}")
+        said = self.ping(host, "vpn", "db:80")
+        self.assertIn("use the proxy in http_proxy", said)
+        self.assertNotIn("secret", said)
+        self.assertIn("Docker's internal networks", self.ping(host, "inner", "outside.example:80"))
+        self.assertIn("inner runs on this host, but has no name", self.ping(host, "db", "inner:80"))
+        host.sh("docker restart -t 0 vpn")
+        self.assertIn("restart it too", self.ping(host, "rider", "db:80"))
+        host.sh("docker rm -f rider vpn inner; docker network rm closed")
+
+    def test_6c_setup_knows_the_lines_that_the_user_has_added_to_resolv_conf(self):
+        host = self.second
+        server = host.sh("weave dns-lookup host2.hosts.weave.local").strip()
+        host.sh("systemctl mask --runtime --now systemd-resolved;"
+                " mv /etc/resolv.conf /etc/resolv.link")
+        host.write("/etc/resolv.conf", f"nameserver {server}\nsearch short.weave.local\n")
+        self.assertNotIn("resolv.conf", host.sh("weave setup --named"))
+        self.assertIn(f"nameserver {server}", host.sh("weave setup --remove"))
+        host.sh("mv /etc/resolv.link /etc/resolv.conf; systemctl unmask --runtime systemd-resolved;"
+                "systemctl start systemd-resolved; weave setup --named")
+
+    def test_6d_the_path_test_finds_a_paused_container_and_a_stopped_one(self):
         command = "weave ping --from host1 db.weave.local:80"
         self.third.sh("docker pause db")
         self.first.eventually(f"{command} | grep 'on host3, the container db is paused'")
@@ -158,7 +194,7 @@ class NamedHosts(OnHosts):
         self.third.sh("docker rm -f db")
         self.first.eventually(f"{command} | grep 'was on host3 until'")
 
-    def test_6c_undoing_the_option_leaves_the_containers_their_dns(self):
+    def test_6e_undoing_the_option_leaves_the_containers_their_dns(self):
         host = self.third
         host.sh("weave setup --named --remove")
         host.eventually("! getent hosts host1")

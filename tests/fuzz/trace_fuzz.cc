@@ -34,6 +34,7 @@ extern "C" int fuzz_trace(const std::uint8_t* data, std::size_t size) {
   }
   ensure(parse_dns_answer(in).addresses.size() <= kAnswerRecordsMax, "too many addresses");
   static_cast<void>(addresses_in_hosts_file(as_text(in), "db"));
+  static_cast<void>(proxy_variable_for(as_text(in), "db"));
   return 0;
 }
 

@@ -71,6 +71,22 @@ def sources():
             "h1", "dns-add", ns("p1"), "-h", "*.apps.weave.local").stderr)
 
 
+def wrong_names():
+    with named_pods() as (_, outside), listen("p2"), dns.site(outside, SERVER, {}):
+        for name, words in (("cache", "no container on Weft's network has that name"),
+                            ("files.lan", "its record in your DNS"),
+                            ("host.docker.internal", "--add-host")):
+            locates(f"The unknown name {name}", f"{name}:{PORT}", "target@h1", words, source="web")
+
+        def warnings():
+            return works("A name", f"db:{PORT}", source="web")["steps"][0]["text"]
+        check("An ordinary name gets no warning.", "warning" not in warnings())
+        lab("weave", "h1", "dns-add", "10.47.0.9", "-h", "db")
+        lab("weave", "h1", "dns-remove", "10.47.0.9", "-h", "db")
+        check("A name that has lost an address gets one.",
+              "warning: db had the address 10.47.0.9 until" in warnings())
+
+
 def offline_host():
     with named_pods() as (server, outside):
         with dns.site(outside, SERVER, {}):
@@ -152,4 +168,4 @@ def nftables_remedy():
         check("After it, names resolve.", dns.ask(ns("p1"), server, "db.weave.local").values())
 
 
-main(sources, offline_host, silent_upstream, large_answers, nftables_remedy)
+main(sources, wrong_names, offline_host, silent_upstream, large_answers, nftables_remedy)

@@ -91,6 +91,46 @@ bool explain_unresolved(const PathTest& test, const Lookup& known, Finding& find
   return true;
 }
 
+std::string unknown_name_hint(const PathTest& test) {
+  const std::string& name = test.target.name;
+  const std::string full = dns::with_dot(dns::lower_case(name));
+  if (full == "host.docker.internal.") {
+    return "; on Linux, a container has that name only with --add-host "
+           "host.docker.internal:host-gateway";
+  }
+  if (test.context.variable("KUBERNETES_SERVICE_HOST")) return "; check the name and its namespace";
+  const auto mesh = mesh_resolver(test.context);
+  const std::string domain =
+      mesh && !mesh->search.domains.empty() ? dns::with_dot(mesh->search.domains.front()) : "";
+  if (!dns::has_one_label(full) && (domain.empty() || !dns::is_below(full, domain)))
+    return "; the mesh has no such name either, so check the name, and its record in your DNS";
+  const std::string own = name.substr(0, name.find('.'));
+  if (find_target(own, kVerdictTimeout) || !compose_containers(own, kVerdictTimeout).empty()) {
+    return "; the container " + own +
+           " runs on this host, but has no name in the mesh; connect it to Weft's network";
+  }
+  return "; no container on Weft's network has that name, and weave status dns lists those that "
+         "do; "
+         "check the name, and that its container runs on that network, not only on its host's or "
+         "on Compose's default one";
+}
+
+std::string client_warnings(const PathTest& test, const Lookup& known) {
+  std::string out;
+  if (!known.former_address.empty()) {
+    out += "; warning: " + known.former_address +
+           ", so reload any program that looks it up only once, such as nginx";
+  }
+  const std::string proxy =
+      trace::proxy_variable_for(environment_of(test.source), test.target.name);
+  if (test.target.port != 0 && !proxy.empty()) {
+    out +=
+        "; warning: this test connects directly, but the source's HTTP clients use the proxy in " +
+        proxy + ", unless you add " + test.target.name + " to no_proxy";
+  }
+  return out;
+}
+
 std::optional<Finding> blame_upstream(const PathTest& test, const Resolver& own,
                                       const IpAddr& client) {
   const auto mesh = mesh_resolver(test.context);

@@ -15,6 +15,12 @@ namespace weft::cli {
 // whole explanation; otherwise, it may have got a hint.
 bool explain_unresolved(const PathTest& test, const Lookup& known, trace::Finding& finding);
 
+// What to check if neither the source's DNS server nor the mesh has the name. It begins with "; ".
+std::string unknown_name_hint(const PathTest& test);
+
+// Why the source's programs may fail although the path works. Each warning begins with "; ".
+std::string client_warnings(const PathTest& test, const Lookup& known);
+
 // If Weft's DNS server answers the source for its own domain, but not for this name outside it.
 std::optional<trace::Finding> blame_upstream(const PathTest& test, const Resolver& own,
                                              const IpAddr& client);

@@ -170,6 +170,12 @@ Result<Resolver, Failure> resolver_of(const Context& context, const PingSource& 
   return std::move(*mesh);
 }
 
+std::string environment_of(const PingSource& source) {
+  if (!source.path.starts_with("/proc/")) return "";
+  const std::filesystem::path path(source.path);
+  return os::text_or_empty(path.parent_path().parent_path() / "environ");
+}
+
 Result<FoundPod, Failure> find_pod(const Context& context, const std::string& pod) {
   const auto reply = io::fetch(
       policy_socket(context),

@@ -32,6 +32,9 @@ struct Resolver {
 Result<Resolver, Failure> resolver_of(const Context& context, const PingSource& source);
 std::optional<Resolver> mesh_resolver(const Context& context);
 
+// As in /proc/PID/environ. Empty for a source that is only a namespace.
+std::string environment_of(const PingSource& source);
+
 struct FoundPod {
   std::string node;
   std::vector<IpAddr> addresses;

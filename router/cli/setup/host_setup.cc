@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/cli/setup/host_setup.h"
 
+#include <algorithm>
 #include <thread>
 
 #include <CLI/CLI.hpp>
 
 #include "base/json/dump.h"
 #include "base/json/parse.h"
+#include "base/os/file.h"
 #include "base/printable.h"
+#include "base/resolv_conf.h"
 #include "base/text.h"
 #include "router/cli/launch.h"
 #include "router/cli/lookup.h"
@@ -45,7 +48,7 @@ Result<std::string, Failure> open_server(const Api& api, const std::string& use)
 // systemd-resolved may take a moment to use a new interface.
 bool resolves_soon(const std::string& name) {
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(3);
-  while (resolve_on_host(name).empty()) {
+  while (resolve_on_host(name).value_or(std::vector<IpAddr>()).empty()) {
     if (std::chrono::steady_clock::now() > end) return false;
     std::this_thread::sleep_for(std::chrono::milliseconds(200));
   }
@@ -90,6 +93,8 @@ ExitCode set_up_host(const Context& context, const std::string& domain) {
 
 ExitCode remove_host_setup(const Context& context) {
   const Api api(context);
+  const bool was_named = own_name(api).is_named;
+  const std::string server = dns_server_address(api);
   const auto answer = api.ask({.method = "DELETE", .target = "/dns"});
   if (!answer) return context.fail(answer.error());
   if (const std::string still = dns_server_address(api); !still.empty()) {
@@ -99,6 +104,15 @@ ExitCode remove_host_setup(const Context& context) {
     return ExitCode::done;
   }
   SetupSteps(context, false).say("This host no longer serves DNS.");
+  const std::string resolv_conf = os::text_or_empty("/etc/resolv.conf");
+  if (std::ranges::count(name_servers_in(resolv_conf), server) != 0) {
+    context.err << "weave: /etc/resolv.conf still has the line \"nameserver " << server
+                << "\". Remove it and Weft's search domain, or this host's lookups will be slow\n";
+  }
+  if (was_named) {
+    context.err << "weave: this host no longer resolves other hosts' names. To restore that, run: "
+                   "weave setup --named\n";
+  }
   if (!docker_block(api).empty()) {
     context.err << "weave: Docker's containers here no longer resolve names on other hosts. To "
                    "restore that, run: weave setup docker\n";
@@ -140,14 +154,14 @@ ExitCode name_host(const Context& context) {
     context.out << dump_json(out, 4) << "\n";
   }
   SetupSteps(context, false).say(reachability_notice(context));
-  if (!answer || !resolves_soon(own.name)) {
+  if (!resolves_soon(own.name)) {
     const std::string& domain = names->domain();
     context.err << "weave: "
                 << (answer ? "this host's programs do not use systemd-resolved"
                            : answer.error().text)
                 << "\nTo resolve other hosts' names here, "
                 << (answer ? "make /etc/resolv.conf a link to /run/systemd/resolve/stub-resolv.conf"
-                           : "install systemd-resolved")
+                           : "install and start systemd-resolved")
                 << ", or add these "
                    "lines at the top of /etc/resolv.conf (if it has a search line, extend that):\n"
                 << "  nameserver " << server << "\n  search " << dns::kShortZone

@@ -22,7 +22,8 @@ nlohmann::json match_json(const Snapshot& snapshot, const NameMatch& match) {
           {"offline", match.is_offline},
           {"container", match.container},
           {"addresses", std::move(addresses)},
-          {"text", match.text}};
+          {"text", match.text},
+          {"former", match.former}};
 }
 
 void serve_lookup(const ApiCall& call) {

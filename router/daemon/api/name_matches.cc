@@ -141,7 +141,11 @@ class NameMatcher {
     std::vector<dns::Entry> ended;
     for (const std::string& name : candidates()) {
       const KnownName known = names_->find(name);
-      if (!known.entries.empty()) return add_living(known.entries);
+      if (!known.entries.empty()) {
+        add_living(known.entries);
+        out_.back().former = former_address(known);
+        return;
+      }
       departed.insert(departed.end(), known.departed.begin(), known.departed.end());
       ended.insert(ended.end(), known.ended.begin(), known.ended.end());
     }
@@ -151,12 +155,25 @@ class NameMatcher {
     }
     if (!out_.empty() || ended.empty()) return;
     const dns::Entry& last = *std::ranges::max_element(ended, {}, &dns::Entry::tombstone);
-    const std::chrono::seconds age(
-        std::clamp<std::int64_t>(snapshot_.wall.unix_seconds(snapshot_.now) - last.tombstone, 0,
-                                 2 * dns::kTombstoneSeconds));
     add({.kind = NameMatch::Kind::ended, .host = last.origin},
-        "was on " + where(last.origin) + " until " + rough_duration(age) +
-            " ago, when its container stopped or left the network, or the name was removed");
+        "was on " + where(last.origin) + until(last) +
+            ", when its container stopped or left the network, or the name was removed");
+  }
+
+  std::string until(const dns::Entry& ended) const {
+    const std::chrono::seconds age(
+        std::clamp<std::int64_t>(snapshot_.wall.unix_seconds(snapshot_.now) - ended.tombstone, 0,
+                                 2 * dns::kTombstoneSeconds));
+    return " until " + rough_duration(age) + " ago";
+  }
+
+  std::string former_address(KnownName known) const {
+    std::erase_if(known.ended, [&known](const dns::Entry& one) {
+      return std::ranges::count(known.entries, one.address, &dns::Entry::address) != 0;
+    });
+    if (known.ended.empty()) return "";
+    const dns::Entry& last = *std::ranges::max_element(known.ended, {}, &dns::Entry::tombstone);
+    return shown_ + " had the address " + last.address.text() + until(last);
   }
 
   void add_living(const std::vector<dns::Entry>& entries) {

@@ -29,7 +29,8 @@ struct NameMatch {
   bool is_offline = false;
   std::string container{};          // its ID
   std::vector<IpAddr> addresses{};  // to which its DNS name resolves
-  std::string text{};  // for people: "db was on h2, which has been offline for 4 minutes"
+  std::string text{};    // for people: "db was on h2, which has been offline for 4 minutes"
+  std::string former{};  // likewise: "db had the address 10.44.0.1 until 20 s ago"
 };
 std::string_view to_string(NameMatch::Kind kind);
 

@@ -51,6 +51,27 @@ std::vector<IpAddr> addresses_in_hosts_file(std::string_view text, std::string_v
   return out;
 }
 
+std::string proxy_variable_for(std::string_view environment, std::string_view name) {
+  const std::string dotted = "." + dns::lower_case(name);
+  std::string out;
+  for (const std::string_view entry : split(environment, '\0')) {
+    const std::size_t equals = entry.find('=');
+    if (equals == std::string_view::npos) continue;
+    const std::string key = dns::lower_case(entry.substr(0, equals));
+    const std::string value = dns::lower_case(entry.substr(equals + 1));
+    if (!value.empty() && (key == "http_proxy" || key == "https_proxy" || key == "all_proxy"))
+      out = entry.substr(0, equals);
+    if (key != "no_proxy") continue;
+    for (const std::string_view part : split(value, ',')) {
+      std::string_view exempt = trim(part);
+      if (exempt == "*") return "";
+      exempt.remove_prefix(std::min(exempt.find_first_not_of("*."), exempt.size()));
+      if (dotted.ends_with("." + std::string(exempt.substr(0, exempt.find(':'))))) return "";
+    }
+  }
+  return out;
+}
+
 Bytes write_dns_query(std::uint16_t id, std::string_view name, Family family) {
   constexpr std::uint16_t kRecursionDesired = 0x0100;
   Bytes out;

@@ -20,6 +20,10 @@ std::vector<std::string> names_to_query(const std::string& name, const SearchRul
 
 std::vector<IpAddr> addresses_in_hosts_file(std::string_view text, std::string_view name);
 
+// The variable that makes HTTP clients send their requests for this name to a proxy, if any. Each
+// entry of `environment` ends with a null byte.
+std::string proxy_variable_for(std::string_view environment, std::string_view name);
+
 // For the addresses of one family. `name` is one of names_to_query().
 Bytes write_dns_query(std::uint16_t id, std::string_view name, Family family);
 

@@ -95,6 +95,18 @@ TEST_CASE("name lookup: a hosts file may have tabs, comments, capitals and CR LF
         std::vector{ip("10.0.0.2")});
 }
 
+TEST_CASE("name lookup: a proxy applies to a name unless no_proxy has it, or its domain") {
+  const auto proxy_with = [](const std::string& exempt, const char* name) {
+    return proxy_variable_for("A=b" + ('\0' + exempt) + '\0' + "HTTP_PROXY=http://p" + '\0', name);
+  };
+  for (const char* exempt : {"", "no_proxy=", "no_proxy=b,,mydb", "no_proxy=.weave.local"})
+    CHECK(proxy_with(exempt, "db") == "HTTP_PROXY");
+  for (const char* exempt :
+       {"NO_PROXY=*", "no_proxy=a, .weave.local", "no_proxy=DB.weave.local:80"})
+    CHECK(proxy_with(exempt, "db.weave.local").empty());
+  CHECK(proxy_variable_for("http_proxy=", "db").empty());
+}
+
 TEST_CASE("name lookup: it reads what Weft's DNS server answers to its query") {
   const Bytes query = write_dns_query(7, "db.weave.local.", Family::ipv4);
   const std::vector addresses{ip("10.0.0.1"), ip("10.0.0.2")};
