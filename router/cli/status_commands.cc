@@ -13,6 +13,7 @@
 #include "router/cli/api.h"
 #include "router/cli/command.h"
 #include "router/cli/health_check.h"
+#include "router/cli/names.h"
 
 namespace weft::cli {
 
@@ -61,6 +62,13 @@ void explain_nothing(const Context& context, const std::string& view) {
     context.err << "weave: the range has not been divided among the hosts yet; that happens when "
                    "the first container needs an address\n";
     return;
+  }
+  if (view == "dns") {
+    const Api api(context);
+    if (const auto names = Names::open(api); !names && names.error().status == kNotFound) {
+      context.err << "weave: " << names.error().text << "\n";
+      return;
+    }
   }
   const auto reason = kReasons.find(view);
   if (reason != kReasons.end()) context.err << "weave: " << reason->second << "\n";

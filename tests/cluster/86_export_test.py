@@ -189,6 +189,10 @@ def test_containers_and_pods_find_each_other():
         cluster().boot("k3")
         wait_for("The node is back.", SECONDS, all_ready)
         await_pods("Its pod returns.", host, 3)
+        kubectl("patch", "service", "shop", "--type=merge", "-p", '{"spec": {"selector": null}}')
+        wait_for("The name ends with the selector.", 10, lambda: not host.resolve())
+        kubectl("set", "selector", "service", "shop", "app=shop")
+        await_pods("It returns with it.", host, 3, 10)
         set_export(False)
         wait_for("Turning the value off removes the name.", 30, lambda: not host.resolve())
 

@@ -70,6 +70,7 @@ extern "C" int fuzz_kube_objects(const std::uint8_t* data, std::size_t size) {
   }
   ExportedServices services("n1");
   services.on_slice("key", *object);
+  services.on_service("key", *object);
   const std::string lines = services.endpoints();
   ensure(std::ranges::count(lines, ' ') == std::ranges::count(lines, '\n'), "a broken line");
   static_cast<void>(parse_status(*object));

@@ -55,7 +55,8 @@ def four_commands():
         await_name("The other host resolves its name.", first, "h2.hosts.weave.local", [address], 8)
         check("It resolves the short name too.",
               resolve(first, "h2.short.weave.local") == [address])
-        check("Its own short name is left to the LAN.", resolve(first, "h1.short.weave.local") == [])
+        check("Its own short name is left to the LAN.",
+              resolve(first, "h1.short.weave.local") == [])
         check("dns-lookup agrees.", first.weave("dns-lookup", "h2.hosts.weave.local") == address)
         check("The address has a PTR record.",
               resolve(first, dns.reverse(address), kind="PTR") == ["h2.hosts.weave.local."])
@@ -101,7 +102,8 @@ def containers_and_hosts():
               resolve(first, "h2.hosts.weave.local", "client") == host
               and resolve(first, "h2.hosts", "client") == host)
 
-        for name in ("h2.hosts", "h2.hosts.alias", "h2.hosts.weave.local", "old.hosts", "nas.short"):
+        for name in ("h2.hosts", "h2.hosts.alias", "h2.hosts.weave.local", "old.hosts",
+                     "nas.short"):
             first.weave("dns-add", *namesake, "-h", f"{name}.weave.local")
         check("A registered name is not added to a host's.",
               resolve(first, "h2.hosts.weave.local") == host)

@@ -24,7 +24,7 @@ KINDS = {
     "networkpolicies": ("networking.k8s.io/v1", "NetworkPolicy"),
     "servicecidrs": ("networking.k8s.io/v1", "ServiceCIDR"),
     "endpointslices": ("discovery.k8s.io/v1", "EndpointSlice"),
-    "pods": ("v1", "Pod"), "namespaces": ("v1", "Namespace"),
+    "pods": ("v1", "Pod"), "services": ("v1", "Service"), "namespaces": ("v1", "Namespace"),
     "clusternetworkpolicies": ("policy.networking.k8s.io/v1beta1", "ClusterNetworkPolicy"),
 }
 POLICY_GROUP = "policy.networking.k8s.io"

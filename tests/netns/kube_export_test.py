@@ -22,6 +22,11 @@ def put_slice(cluster, *endpoints, service="web"):
                       for node, address, ready in endpoints]})
 
 
+def put_service(cluster, **spec):
+    cluster.api.store.put("services", {"metadata": {"name": "web", "namespace": "default"},
+                                       "spec": {"selector": {"app": "web"}, **spec}})
+
+
 def start(node, **variables):
     if node.pid:
         node.signal(signal.SIGTERM)
@@ -48,8 +53,10 @@ def story():
         wait_for("The nodes are ready.", 60, lambda: first.ready() and second.ready())
         wait_for("A missing permission is reported.", 10, lambda: "exported Services" in
                  second.status() and "exported Services" not in first.status())
-        cluster.api.rights.granted |= {Right("discovery.k8s.io", "endpointslices", verb)
-                                       for verb in ("list", "watch")}
+        cluster.api.rights.granted |= {
+            Right(*kind, verb) for verb in ("list", "watch")
+            for kind in (("discovery.k8s.io", "endpointslices"), ("", "services"))}
+        put_service(cluster)
         for node in cluster.hosts:
             start(node, **EXPORT)
         wait_for("The nodes are ready again.", 60, lambda: first.ready() and second.ready())
@@ -63,6 +70,10 @@ def story():
                  seconds=15)
         put_slice(cluster, ("h1", one, True), ("h1", two, True), ("h2", three, False))
         resolves("It follows their readiness.", one, two)
+        put_service(cluster, type="ExternalName")
+        resolves("The slice that an ExternalName leaves behind gives no name.")
+        put_service(cluster)
+        resolves("The name returns with the Service's pods.", one, two)
         check("Nodes serve no DNS.", second.operator("dns-args")[0] == 1)
 
         cluster.api.stop()
@@ -79,7 +90,10 @@ def story():
         put_slice(cluster, ("h1", two, True), ("h2", three, True))
         resolves("Another pod becomes ready.", two, three)
         start(first)
+        wait_for("The node is ready without the setting.", 60, first.ready)
         resolves("Without the setting, a node's names end.", three, seconds=30)
+        check("Its list of names says why it is empty.",
+              "DNS is disabled" in "".join(first.operator("status", "dns")[1:]))
         cluster.api.store.delete("endpointslices", "web-1", "default")
         resolves("The name ends with its Service.")
 

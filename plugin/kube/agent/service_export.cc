@@ -18,19 +18,32 @@ ServiceExport::ServiceExport(io::EventLoop& loop, Machines& machines, Rng& rng, 
                                 .path = kEndpointSlicesPath,
                                 .label_selector = kExportSelector},
               rng, machines.ids()),
-      services_(std::move(node)),
+      services_(ListWatch::Config{.resource = Resource::services,
+                                  .path = kServicesPath,
+                                  .label_selector = kExportSelector},
+                rng, machines.ids()),
+      exported_(std::move(node)),
       timer_(loop, [this] { send(); }) {
   machines.add(slices_);
+  machines.add(services_);
+}
+
+void ServiceExport::start(TimePoint now, Effects& out) {
+  slices_->start(now, out);
+  services_->start(now, out);
 }
 
 bool ServiceExport::take(const Effect& effect) {
   const auto is_ours = [](const auto* one) {
-    return one != nullptr && one->resource == Resource::endpoint_slices;
+    return one != nullptr &&
+           (one->resource == Resource::endpoint_slices || one->resource == Resource::services);
   };
   if (const auto* upsert = std::get_if<Upsert>(&effect); is_ours(upsert)) {
-    services_.on_slice(upsert->key, upsert->object);
+    upsert->resource == Resource::services ? exported_.on_service(upsert->key, upsert->object)
+                                           : exported_.on_slice(upsert->key, upsert->object);
   } else if (const auto* deleted = std::get_if<Deleted>(&effect); is_ours(deleted)) {
-    services_.on_deleted(deleted->key);
+    deleted->resource == Resource::services ? exported_.on_service_deleted(deleted->key)
+                                            : exported_.on_slice_deleted(deleted->key);
   } else if (!is_ours(std::get_if<Synced>(&effect))) {
     return false;
   }
@@ -47,10 +60,10 @@ void ServiceExport::on_daemon_up() {
 // An outdated list could name an address that another pod has by now. weaver stores the names and
 // ends them with their pods, so it needs nothing while the API server is unreachable.
 void ServiceExport::send() {
-  const ListWatch::Status status = slices_->status();
-  std::string wanted = services_.endpoints();
-  if (!is_daemon_up_ || is_sending_ || !status.synced || sent_ == wanted) return;
-  if (!status.last_error.empty()) return timer_.arm(loop_.now() + kExportRetry);
+  const bool is_synced = slices_->status().synced && services_->status().synced;
+  std::string wanted = exported_.endpoints();
+  if (!is_daemon_up_ || is_sending_ || !is_synced || sent_ == wanted) return;
+  if (!watch_error().empty()) return timer_.arm(loop_.now() + kExportRetry);
   is_sending_ = true;
   sent_ = wanted;
   daemon_.set_service_names(std::move(wanted), [this](std::string refusal) {
@@ -61,8 +74,13 @@ void ServiceExport::send() {
   });
 }
 
+std::string ServiceExport::watch_error() const {
+  const std::string error = slices_->status().last_error;
+  return error.empty() ? services_->status().last_error : error;
+}
+
 std::string ServiceExport::trouble() const {
-  if (std::string error = slices_->status().last_error; !error.empty()) return error;
+  if (std::string error = watch_error(); !error.empty()) return error;
   return refusal_.empty() || !is_daemon_up_ ? "" : "weaver has not taken their names: " + refusal_;
 }
 

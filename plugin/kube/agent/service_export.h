@@ -18,8 +18,8 @@ class ServiceExport {
   ServiceExport(io::EventLoop& loop, Machines& machines, Rng& rng, DaemonApi& daemon,
                 std::string node);
 
-  void start(TimePoint now, Effects& out) { slices_->start(now, out); }
-  // Returns false if the effect is not about EndpointSlices.
+  void start(TimePoint now, Effects& out);
+  // Returns false if the effect is not about Services or EndpointSlices.
   bool take(const Effect& effect);
   void on_daemon_up();
   void on_daemon_ended() { is_daemon_up_ = false; }
@@ -28,11 +28,12 @@ class ServiceExport {
 
  private:
   void send();
+  std::string watch_error() const;
 
   io::EventLoop& loop_;
   DaemonApi& daemon_;
-  MachineOf<ListWatch> slices_;
-  ExportedServices services_;
+  MachineOf<ListWatch> slices_, services_;
+  ExportedServices exported_;
   std::optional<std::string> sent_;  // to the running weaver
   bool is_daemon_up_ = false, is_sending_ = false;
   std::string refusal_;

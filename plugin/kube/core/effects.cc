@@ -15,6 +15,8 @@ std::string_view to_string(Resource resource) {
       return "namespaces";
     case Resource::cluster_network_policies:
       return "cluster network policies";
+    case Resource::services:
+      return "services";
     case Resource::endpoint_slices:
       return "endpoint slices";
   }

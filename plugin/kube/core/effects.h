@@ -23,7 +23,8 @@ enum class Resource : std::uint8_t {
   pods,
   namespaces,
   cluster_network_policies,
-  endpoint_slices
+  endpoint_slices,
+  services
 };
 std::string_view to_string(Resource resource);
 

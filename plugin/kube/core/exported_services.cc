@@ -37,13 +37,25 @@ void ExportedServices::on_slice(const std::string& key, const Json& slice) {
   }
 }
 
+void ExportedServices::on_service(const std::string& key, const Json& service) {
+  services_.erase(key);
+  const Json& spec = object_of(service, "spec");
+  if (text_of(spec, "type") == "ExternalName" || object_of(spec, "selector").empty()) return;
+  const Json& meta = object_of(service, "metadata");
+  services_[key] = text_of(meta, "name") + "." + text_of(meta, "namespace");
+}
+
 std::string ExportedServices::endpoints() const {
+  std::set<std::string> exported;
+  for (const auto& [key, name] : services_)
+    exported.insert(name);
   std::set<std::string> all;
   for (const auto& [key, lines] : lines_)
     all.insert(lines.begin(), lines.end());
   std::string out;
-  for (const std::string& line : all)
-    out.append(line).append("\n");
+  for (const std::string& line : all) {
+    if (exported.contains(line.substr(0, line.find(' ')))) out.append(line).append("\n");
+  }
   return out;
 }
 

@@ -44,6 +44,7 @@ Kind kind_of(kube::Resource resource) {
     case kube::Resource::cluster_network_policies:
       return Kind::cluster_network_policies;
     case kube::Resource::endpoint_slices:  // only weave-kube follows them
+    case kube::Resource::services:
       break;
   }
   return Kind::pods;

@@ -113,7 +113,8 @@ OPTIONS = [
            "Kubernetes 1.33 or newer."),
     Option("exportServices", False, {"type": "boolean"},
            "Give Services with the label `weave.works/export=true` a DNS name on the mesh's "
-           "standalone hosts (WEFT_EXPORT_SERVICES). It lets the agents read EndpointSlices."),
+           "standalone hosts (WEFT_EXPORT_SERVICES). It lets the agents read Services and "
+           "EndpointSlices."),
     Option("env", {}, {"type": "object", "additionalProperties": TEXT},
            "Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`. "
            "They override those that the chart sets."),

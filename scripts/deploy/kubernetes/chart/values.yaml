@@ -82,7 +82,7 @@ forwardFrom: []
 # By default, they are read from the ServiceCIDR objects of Kubernetes 1.33 or newer.
 serviceRanges: []
 # Give Services with the label `weave.works/export=true` a DNS name on the mesh's standalone hosts
-# (WEFT_EXPORT_SERVICES). It lets the agents read EndpointSlices.
+# (WEFT_EXPORT_SERVICES). It lets the agents read Services and EndpointSlices.
 exportServices: false
 # Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`. They override
 # those that the chart sets.

@@ -37,7 +37,10 @@ rules:
 {{- end }}
 {{- end }}
 {{- if .Values.exportServices }}
-  # Finds the ready pods of exported Services.
+  # Finds the exported Services and their ready pods.
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [list, watch]
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [list, watch]
