@@ -170,9 +170,12 @@ class NamedHosts(OnHosts):
         self.assertNotIn("secret", said)
         self.assertIn("Docker's internal networks", self.ping(host, "inner", "outside.example:80"))
         self.assertIn("inner runs on this host, but has no name", self.ping(host, "db", "inner:80"))
+        host.sh(f"docker run -d --name user --network weave -u 1000 {IMAGE} busybox sleep 300;"
+                "docker exec -u 0 user busybox chmod 600 /etc/resolv.conf")
+        self.assertIn("may not read its resolv.conf", self.ping(host, "user", "db:80"))
         host.sh("docker restart -t 0 vpn")
         self.assertIn("restart it too", self.ping(host, "rider", "db:80"))
-        host.sh("docker rm -f rider vpn inner; docker network rm closed")
+        host.sh("docker rm -f rider vpn inner user; docker network rm closed")
 
     def test_6c_setup_knows_the_lines_that_the_user_has_added_to_resolv_conf(self):
         host = self.second

@@ -72,7 +72,11 @@ def sources():
 
 
 def wrong_names():
-    with named_pods() as (_, outside), listen("p2"), dns.site(outside, SERVER, {}):
+    with named_pods() as (_, outside), listen("p2"), dns.site(
+            outside, SERVER, {"ads.example": "0.0.0.0", "erp.example": "10.40.7.7"}):
+        locates("A blocked name", "ads.example:80", "outside@h1", "blocklist", source="web")
+        said = weave("h1", "ping", "--from", "web", "erp.example:80").stdout
+        check("An outside name within the range is explained.", "range overlaps" in said, said)
         for name, words in (("cache", "no container on Weft's network has that name"),
                             ("files.lan", "its record in your DNS"),
                             ("host.docker.internal", "--add-host")):
@@ -85,6 +89,9 @@ def wrong_names():
         lab("weave", "h1", "dns-remove", "10.47.0.9", "-h", "db")
         check("A name that has lost an address gets one.",
               "warning: db had the address 10.47.0.9 until" in warnings())
+        sh("p1", "sysctl -qw net.ipv4.ip_local_reserved_ports=1024-65535")
+        locates("A source without free ports", f"{pod_address('p2')}:{PORT}", "source@h1",
+                "no free local port", source="web")
 
 
 def offline_host():

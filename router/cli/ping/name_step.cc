@@ -25,7 +25,7 @@ class NameStep {
 
   ResolvedTarget run() {
     std::vector<IpAddr> addresses = targets();
-    return {std::move(addresses), namesake_};
+    return {std::move(addresses), note_};
   }
 
  private:
@@ -61,7 +61,13 @@ class NameStep {
                  "check the line hosts: in /etc/nsswitch.conf");
       return {};
     }
-    namesake_ = namesake_note(known, resolved_);
+    if (!addresses.empty() && std::ranges::all_of(addresses, &IpAddr::any)) {
+      path_.fail(Place::outside,
+                 "that address leads nowhere; a blocklist in the upstream DNS server or in "
+                 "/etc/hosts answers in this way");
+      return {};
+    }
+    note_ = address_note(test_, known, resolved_);
     return addresses;
   }
 
@@ -230,7 +236,7 @@ class NameStep {
   IpAddr dns_server_;
   std::string dns_name_;
   std::vector<IpAddr> resolved_;  // all addresses of the name
-  std::string namesake_, warnings_;
+  std::string note_, warnings_;
   bool has_dns_answer_ = false, server_failed_ = false;  // of the last call of look_up()
 };
 

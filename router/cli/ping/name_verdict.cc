@@ -109,10 +109,10 @@ std::string unknown_name_hint(const PathTest& test) {
     return "; the container " + own +
            " runs on this host, but has no name in the mesh; connect it to Weft's network";
   }
-  return "; no container on Weft's network has that name, and weave status dns lists those that "
-         "do; "
-         "check the name, and that its container runs on that network, not only on its host's or "
-         "on Compose's default one";
+  return "; no container on Weft's network has that name or alias (weave status dns lists them), "
+         "so "
+         "check the name, and that its container runs, is on the network weave, and has the alias "
+         "there";
 }
 
 std::string client_warnings(const PathTest& test, const Lookup& known) {
@@ -161,7 +161,19 @@ std::optional<Finding> blame_upstream(const PathTest& test, const Resolver& own,
                           : "check that server, and the path to it from " + host)};
 }
 
-std::string namesake_note(const Lookup& known, const std::vector<IpAddr>& addresses) {
+std::string address_note(const PathTest& test, const Lookup& known,
+                         const std::vector<IpAddr>& addresses) {
+  const auto is_in_mesh = [&test](const IpAddr& one) {
+    return !test.mesh.host_with(one).name.empty();
+  };
+  // In a cluster, its own DNS server has the pods' names.
+  if (known.has_answer && known.matches.empty() &&
+      !test.context.variable("KUBERNETES_SERVICE_HOST") &&
+      std::ranges::any_of(addresses, is_in_mesh)) {
+    return ". The mesh has no such name, but that address lies in Weft's range, so either the "
+           "record is "
+           "stale, or the range overlaps the target's network";
+  }
   const auto is_used = [&addresses](const Match& match) {
     return std::ranges::find_first_of(match.addresses, addresses) != match.addresses.end();
   };

@@ -25,8 +25,9 @@ std::string client_warnings(const PathTest& test, const Lookup& known);
 std::optional<trace::Finding> blame_upstream(const PathTest& test, const Resolver& own,
                                              const IpAddr& client);
 
-// A sentence if the mesh has that name, but at none of the addresses that the source has got.
-std::string namesake_note(const Lookup& known, const std::vector<IpAddr>& addresses);
+// A sentence if the addresses that the source has got contradict what the mesh knows of the name.
+std::string address_note(const PathTest& test, const Lookup& known,
+                         const std::vector<IpAddr>& addresses);
 
 // A paused container's kernel still answers, so only its host's report shows it.
 std::optional<trace::Finding> blame_paused(const PathTest& test, const IpAddr& source,

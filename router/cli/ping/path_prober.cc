@@ -2,6 +2,7 @@
 #include "router/cli/ping/path_prober.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <thread>
 
 #include "router/host/linux/addr.h"
@@ -128,6 +129,11 @@ bool PathProber::open(trace::FlowSpec spec, Flows& into) {
   auto flow = linux_net::run_in(test_.source.ns,
                                 [&spec] { return trace::TestFlow::open(std::move(spec)); });
   if (flow) into.push_back(std::move(*flow));
+  if (!flow && flow.error().sys_errno == EADDRINUSE) {
+    return fail(Place::source,
+                "the container has no free local port; see ss -s and "
+                "net.ipv4.ip_local_port_range there");
+  }
   if (!flow) result_.error = Failure::of(flow.error(), "in the container");
   return !result_.error;
 }

@@ -75,6 +75,17 @@ Result<std::string, Failure> source_namespace(const Context& context, const std:
   return all.error();
 }
 
+// Whether only its owner can read the file, and the container runs as another user.
+bool is_closed_to_source(const PingSource& source, const std::string& path) {
+  if (!source.path.starts_with("/proc/")) return false;
+  const std::string process = std::filesystem::path(source.path).parent_path().parent_path();
+  struct stat user {};
+  struct stat file {};
+  return ::stat(process.c_str(), &user) == 0 && user.st_uid != 0 &&
+         ::lstat((process + "/root" + path).c_str(), &file) == 0 && file.st_uid != user.st_uid &&
+         (file.st_mode & (S_IRGRP | S_IROTH)) == 0;
+}
+
 // A container's symbolic links must not lead out of it, and its devices must not be opened.
 std::optional<std::string> file_in_root(const std::string& root, const std::string& path) {
   const UniqueFd directory(::open(root.c_str(), O_PATH | O_CLOEXEC));
@@ -151,11 +162,13 @@ std::optional<Resolver> mesh_resolver(const Context& context) {
 
 Result<Resolver, Failure> resolver_of(const Context& context, const PingSource& source) {
   const auto text = etc_file_of(source, "resolv.conf");
-  Resolver own = parse_resolver(text.value_or(""));
+  const bool is_closed = is_closed_to_source(source, "/etc/resolv.conf");
+  Resolver own = parse_resolver(is_closed ? "" : text.value_or(""));
   own.hosts = etc_file_of(source, "hosts").value_or("");
   if (text && !own.server) {
     own.server = IpAddr::parse("127.0.0.1");  // as in the C libraries
-    own.notes += "; its resolv.conf names no server";
+    own.notes += is_closed ? "; its user may not read its resolv.conf, so check that file's mode"
+                           : "; its resolv.conf names no server";
   }
   if (own.server) return own;
   if (!source.pod.empty() || context.variable("KUBERNETES_SERVICE_HOST"))
