@@ -78,8 +78,9 @@ def many_pod_announcements():
         mesh.cause("p" * 4000, 0.002)
         time.sleep(3)
         check("4,000 new pods cause no advice.", "announced pods" not in mesh.request("/status"))
-        mesh.cause("p" * 200, 0.002)
-        wait_for("With 4,200, the status names the limit.", 10,
+        # A pod that reuses an address replaces an announcement, so about 4,400 remain.
+        mesh.cause("p" * 1000, 0.002)
+        wait_for("With 5,000, the status names the limit.", 10,
                  lambda: "limit of 4096 announced pods" in mesh.request("/status"))
     finally:
         mesh.destroy(None)
