@@ -89,6 +89,13 @@ def wrong_names():
         lab("weave", "h1", "dns-remove", "10.47.0.9", "-h", "db")
         check("A name that has lost an address gets one.",
               "warning: db had the address 10.47.0.9 until" in warnings())
+        said = weave("h1", "ping", "--from", "web", f"db:{PORT}").stdout
+        check("It is the last line.", said.splitlines()[-1].startswith("warning "), said)
+        sh("p1", "ip link add eth1 up type veth peer name far; ip link set far up;"
+                 f"ip route add {pod_address('p2')} dev eth1")
+        locates("A route by another network", f"db:{PORT}", "source@h1", "routes .* by eth1",
+                source="web")
+        sh("p1", "ip link del eth1")
         sh("p1", "sysctl -qw net.ipv4.ip_local_reserved_ports=1024-65535")
         locates("A source without free ports", f"{pod_address('p2')}:{PORT}", "source@h1",
                 "no free local port", source="web")

@@ -67,6 +67,18 @@ void PathProber::blame_missing_network() {
            result_.failed->loss.finding.problem + ")");
 }
 
+void PathProber::blame_other_interface(const IpAddr& target) {
+  const auto plugged = linux_net::pod_interfaces(test_.source.path, test_.mesh.bridge());
+  const auto hop = linux_net::find_next_hop(nl_, {.to = target});
+  const auto link = hop ? linux_net::find_link(nl_, hop->link) : hop.error();
+  if (!result_.failed || test_.source.is_host || !plugged || plugged->empty() || !link ||
+      hop->local || std::ranges::count(*plugged, link->name, &linux_net::PodInterface::name) != 0)
+    return;
+  fail(Place::source, "the container routes " + target.text() + " by " + link->name +
+                          ", and not by its interface on Weft's network; see ip route there (" +
+                          result_.failed->loss.finding.problem + ")");
+}
+
 std::optional<Way> PathProber::route_to(const IpAddr& target) {
   const auto hop = linux_net::find_next_hop(nl_, {.to = target});
   const auto link = hop ? linux_net::find_link(nl_, hop->link) : hop.error();

@@ -39,6 +39,8 @@ class PathProber {
   bool skip(const std::string& why);
   // If the source is not on Weft's network, the place where its packets end is only a consequence.
   void blame_missing_network();
+  // Likewise if it is, but sends to this address of the mesh through another network.
+  void blame_other_interface(const IpAddr& target);
 
   bool is_in_mesh(const IpAddr& address);
   bool has(Family family) const;  // an address in the source

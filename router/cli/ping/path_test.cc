@@ -25,7 +25,10 @@ class Steps {
     const ResolvedTarget targets = resolve_target(test_, path_, result_);
     for (const IpAddr& target : targets.addresses) {
       if (test_address(target)) continue;
-      if (path_.is_in_mesh(target)) path_.blame_missing_network();
+      if (path_.is_in_mesh(target)) {
+        path_.blame_missing_network();
+        path_.blame_other_interface(target);
+      }
       if (result_.failed) result_.failed->loss.finding.problem += targets.note;
       break;
     }

@@ -29,6 +29,16 @@ void print_step(const Context& context, const std::string& step, const char* sta
               << std::endl;
 }
 
+// Cuts the warnings off the end of a step's text, where they are easy to miss.
+std::string without_warnings(std::string text, std::vector<std::string>& warnings) {
+  constexpr std::string_view kMark = "; warning: ";
+  for (std::size_t at = text.rfind(kMark); at != std::string::npos; at = text.rfind(kMark)) {
+    warnings.push_back(text.substr(at + kMark.size()));
+    text.resize(at);
+  }
+  return text;
+}
+
 std::string local_rule_text(const PathTest& test, const trace::Finding& finding) {
   if (finding.host != test.mesh.self().label) return "";
   if (finding.place != trace::Place::source) return rule_source_text(*finding.rule);
@@ -135,6 +145,7 @@ ExitCode ping_from(const Context& context, const PingFromOptions& options) {
   PathJson out{
       {"ok", true},         {"step", nullptr}, {"place", nullptr},          {"host", nullptr},
       {"problem", nullptr}, {"rule", nullptr}, {"steps", PathJson::array()}};
+  std::vector<std::string> warnings;
   const PathTest test{context,
                       mesh,
                       *source,
@@ -144,11 +155,14 @@ ExitCode ping_from(const Context& context, const PingFromOptions& options) {
                         const bool skipped = state == StepState::skipped;
                         out["steps"].push_back({{"step", step}, {"text", printable(text)}});
                         if (skipped) out["steps"].back()["skipped"] = true;
-                        print_step(context, step, skipped ? "skipped" : "ok", text);
+                        print_step(context, step, skipped ? "skipped" : "ok",
+                                   without_warnings(text, warnings));
                       }};
   const auto failed = test_path(test);
   if (!failed) return context.fail(failed.error());
   if (*failed) add_failure(test, **failed, out);
+  for (const std::string& warning : warnings)
+    print_step(context, "warning", "", warning);
   if (context.json) context.out << dump_json(out, 4) << "\n";
   return *failed ? ExitCode::degraded : ExitCode::done;
 }

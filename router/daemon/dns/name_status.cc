@@ -122,7 +122,8 @@ Conditions NameService::advice() const {
   if (const auto silent = without_ports(sockets_->silent_servers()); !silent.empty()) {
     out.push_back(Condition::advice(
         "dns-upstream-silent"_code,
-        "names outside the mesh do not resolve, because the upstream DNS server does not answer (" +
+        "names outside the mesh may not resolve, because the upstream DNS server does not answer "
+        "(" +
             join(silent, ", ") + "); check that server and the path to it, or see --resolv-conf"));
   }
   if (const std::string why = is_named() ? hosts_.obstacle() : ""; !why.empty()) {

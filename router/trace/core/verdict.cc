@@ -203,7 +203,9 @@ class Judge {
     return tentative(
         {is_kernel ? Place::host : Place::target, host,
          what + " reaches host " + host + ", which does not answer; check " +
-             (is_kernel ? "its route back, and settings such as rp_filter and arp_ignore"
+             (e_.probe.kind == ProbeKind::syn ? "that service's load and its unit's IPAddressDeny, "
+                                              : "") +
+             (is_kernel ? "the host's route back, and settings such as rp_filter and arp_ignore"
                         : "that a DNS server runs there, and reaches its upstream servers")});
   }
 
