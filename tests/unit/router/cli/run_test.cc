@@ -145,6 +145,8 @@ TEST_CASE("cli status: an empty answer is explained, but not in JSON or where th
   api.on("GET /status/connections", 200, "-> 10.0.0.1:6783\n");
   CHECK(api.run({"status", "connections"}).err.empty());
   api.on("GET /status/dns", 200, "");
+  CHECK(has(api.run({"status", "dns"}).err, "DNS is disabled"));
+  api.on("GET /domain", 200, "weave.local.");
   CHECK(has(api.run({"status", "dns"}).err, "weave dns-add"));
 }
 
