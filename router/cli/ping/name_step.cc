@@ -151,9 +151,10 @@ class NameStep {
     std::ranges::sort(all);
     all.erase(std::unique(all.begin(), all.end()), all.end());
     resolved_ = all;
-    if (std::ranges::any_of(all, &IpAddr::is_ipv4))
+    if (std::ranges::any_of(all, &IpAddr::is_ipv4)) {
       std::erase_if(all,
                     [this](const IpAddr& one) { return !one.is_ipv4() && !path_.is_in_mesh(one); });
+    }
     all.resize(std::min(all.size(), kAddressesTested));
     const std::size_t untested = resolved_.size() - all.size();
     std::vector<std::string> texts(all.size());
