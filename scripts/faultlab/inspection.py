@@ -279,10 +279,10 @@ class Inspector:
     def check_wire(self) -> None:
         for host in _everybody(self._timeline.world):
             self._mesh.search_memory(host.name)
-        packets = self._mesh.network.wiretap()
-        if packets["plain"] and not self._timeline.world.trusted:
-            self._judge.violate("plaintext", "the wire", f"{packets['plain']} packets had it")
-        if not packets["seen"] and len(self._timeline.world.members()) > 1:
+        seen, plain = self._mesh.network.wiretap()
+        if plain and not self._timeline.world.trusted:
+            self._judge.violate("plaintext", "the wire", f"packets had it: {', '.join(plain)}")
+        if not seen and len(self._timeline.world.members()) > 1:
             self._judge.violate("plaintext", "the wire", "no packet was seen, so none was checked")
 
     def check_reset(self, hosts: Iterable[str]) -> None:

@@ -28,11 +28,12 @@ _BETWEEN_HOSTS = "ip saddr {0} ip daddr {0}".format(
     f"{{ 10.99.0.0/24, 172.20.0.0/16, {PUBLIC_NETWORK}.0/24, {PRIVATE_NETWORK}.0/24 }}")
 _WIRETAP = f"""table bridge wiretap {{
   counter seen {{ }}
-  counter plain {{ }}
+  set plain {{ type ipv4_addr . ipv4_addr . inet_proto; flags dynamic; size 64; }}
   chain crossing {{
     type filter hook prerouting priority 0
     ip daddr & 0.0.0.248 == 0.0.0.{STRANGERS} accept  # answers to a stranger quote its probe
-    {_BETWEEN_HOSTS} counter name seen @nh,2400,128 0x{FILLER.hex() * 16} counter name plain
+    {_BETWEEN_HOSTS} counter name seen @nh,2400,128 0x{FILLER.hex() * 16} \\
+      add @plain {{ ip saddr . ip daddr . ip protocol }}
   }}
 }}
 """
@@ -266,15 +267,17 @@ class Network:
             nft(ns, f"add rule ip router arriving tcp sport 443 tcp dport {port} drop\n"
                     f"add rule ip router leaving tcp dport 443 tcp sport {port} drop\n")
 
-    def wiretap(self) -> dict[str, int]:
-        """Packets between hosts: "seen", and those that had a probe's "plain" text."""
-        totals = {"seen": 0, "plain": 0}
+    def wiretap(self) -> tuple[int, list[str]]:
+        """How many packets have passed between hosts, and the addresses and protocol of those
+        that had a probe's plaintext."""
+        seen, plain = 0, []
         for ns in self._tapped():
-            listed = netns.sh(*netns.command(ns, "nft", "-j", "list", "counters"))
+            listed = netns.sh(*netns.command(ns, "nft", "-j", "list", "table", "bridge", "wiretap"))
             for item in json.loads(listed)["nftables"]:
-                if "counter" in item:
-                    totals[item["counter"]["name"]] += item["counter"]["packets"]
-        return totals
+                seen += item.get("counter", {}).get("packets", 0)
+                plain += ["{} -> {} {}".format(*one["concat"])
+                          for one in item.get("set", {}).get("elem", [])]
+        return seen, plain
 
     def _tapped(self) -> list[str]:
         return [*self._bridges, *filter(None, [self._private])]
