@@ -235,8 +235,10 @@ def older_host():
         restart(second, older)
         restart(first)
         lab.all_healthy("A named host can be rolled back.", "h1", "h2")
+        # A version that sends no reports looks like a restart, until none has come for a minute.
+        silence = 0 if released.has_command("hosts") else 60
         await_name("It has a name if its version reports addresses.", first, "h2.hosts.weave.local",
-                   [] if released.is_before(0, 4, 0) else address)
+                   [] if released.is_before(0, 4, 0) else address, seconds=silence + 20)
         restart(second)
         await_name("After the next upgrade, it resolves short names again.", second,
                    "h1.short.weave.local", [address_of(first)])
