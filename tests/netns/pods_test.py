@@ -111,6 +111,10 @@ def plain():
         check("status: says that encryption is disabled", good)
 
 
+def in_pod(pod, *words):
+    return netns.sh(*netns.command(PREFIX + pod, *words))
+
+
 def start_floods():
     with running("--hosts", "2", "--password", "x"):
         wait_for("p1 reaches p2", 15, lambda: pods_talk("p1", "p2"))
@@ -122,7 +126,7 @@ def start_floods():
             with contextlib.suppress(BlockingIOError):
                 while True:
                     frames.append(listener.recv(2000))
-        shown = netns.sh(*netns.command(PREFIX + "new", "ip", "addr", "show", "eth0"))
+        shown = in_pod("new", "ip", "addr", "show", "eth0")
         mac = bytes.fromhex(re.search(r"link/ether (\S+)", shown)[1].replace(":", ""))
         kinds = [frame[12:14].hex() for frame in frames if frame[6:12] == mac]
         check("A new container announces its address to other hosts.", "0806" in kinds)
@@ -130,4 +134,24 @@ def start_floods():
         check("It keeps its link-local IPv6 address.", "inet6 fe80::" in shown)
 
 
-main(idle, encrypted, encrypted_by_sleeve, plain, start_floods)
+def own_ipv6_addresses():
+    """Containers use IPv6 by themselves in a mesh that assigns only IPv4 addresses."""
+    def addresses(pod, *selector):
+        shown = in_pod(pod, "ip", "-6", "addr", "show", "dev", "eth0", *selector)
+        return re.findall(r"inet6 ([^/]+)", shown)
+
+    with running("--hosts", "2", "--password", "x"):
+        wait_for("p1 reaches p2", 15, lambda: pods_talk("p1", "p2"))
+        wait_for("The link-local addresses are ready.", 10,
+                 lambda: addresses("p1", "-tentative") and addresses("p2", "-tentative"))
+        local = addresses("p2")
+        check("A container has one IPv6 address.", len(local) == 1, " ".join(local))
+        check("Other containers reach that link-local address.", " 0% packet loss" in
+              in_pod("p1", "ping", "-c", "1", "-W", "5", f"{local[0]}%eth0"))
+        in_pod("p1", "ip", "addr", "add", "fd77::1/64", "dev", "eth0", "nodad")
+        in_pod("p2", "ip", "addr", "add", "fd77::1/64", "dev", "eth0")
+        wait_for("A container notices that it added another container's address.", 10,
+                 lambda: addresses("p2", "dadfailed") == ["fd77::1"])
+
+
+main(idle, encrypted, encrypted_by_sleeve, plain, start_floods, own_ipv6_addresses)

@@ -48,6 +48,7 @@ class Attachment {
   Result<> let_caller_prepare();
   Result<> plug_in();
   Result<> configure_inside();
+  void add_link_local();
   Result<> add_addresses();
   Result<> add_routes();
   Result<> announce_addresses();
@@ -201,16 +202,26 @@ Result<> Attachment::plug_in() {
 Result<> Attachment::configure_inside() {
   return run_in(ns_, [&]() -> Result<> {
     if (auto done = refuse_router_advertisements(spec_->ifname); !done) return done;
-    if (auto done = skip_duplicate_detection(spec_->ifname); !done) return done;
     if (auto done = quicken_arp(spec_->ifname); !done) return done;
     if (auto done = keep_other_addresses(spec_->ifname); !done) return done;
     if (std::ranges::count(spec_->addresses, Family::ipv6, &IpNet::family) != 0) {
       if (auto done = enable_ipv6("lo"); !done) return done;
       if (auto done = enable_ipv6(spec_->ifname); !done) return done;
+    } else if (created_ && derives_link_local_from_mac(spec_->ifname)) {
+      add_link_local();
     }
     if (spec_->tx_offload) return {};
     return set_offloads(spec_->ifname, kWholeFrames);
   });
+}
+
+// If the kernel added this address, its duplicate address detection would reach every container of
+// the mesh. Setting accept_dad=0 instead would also affect the addresses that the container adds.
+// This fails where IPv6 is disabled, which does no harm.
+void Attachment::add_link_local() {
+  if (const auto address = IpNet::make(link_local_of(inside_.mac), 64)) {
+    static_cast<void>(add_addr(pod_, inside_.index, *address));
+  }
 }
 
 Result<> Attachment::add_addresses() {

@@ -37,9 +37,9 @@ Result<> quicken_arp(std::string_view link) {
   return write_all("net/ipv4/neigh/" + std::string(link) + "/", kQuickNeighbours);
 }
 
-Result<> skip_duplicate_detection(std::string_view link) {
-  constexpr std::array kSettings{Setting{"accept_dad", "0"}};
-  return write_all("net/ipv6/conf/" + std::string(link) + "/", kSettings);
+bool derives_link_local_from_mac(std::string_view link) {
+  const auto mode = read_sysctl("net/ipv6/conf/" + std::string(link) + "/addr_gen_mode");
+  return mode && *mode == "0";
 }
 
 Result<> enable_ipv6(std::string_view link) {

@@ -12,8 +12,8 @@ namespace weft::linux_net {
 Result<> refuse_router_advertisements(std::string_view link);
 // Makes the host notice within seconds that an address has moved to another pod.
 Result<> quicken_arp(std::string_view link);
-// Duplicate address detection would send its multicast to every container of the mesh.
-Result<> skip_duplicate_detection(std::string_view link);
+// Whether the kernel will give the link the IPv6 address link_local_of(mac), if IPv6 is enabled.
+bool derives_link_local_from_mac(std::string_view link);
 
 // For a link that gets IPv6 addresses from us: IPv6 is on whatever image or runtime say, addresses
 // can be used at once and outlive the link's going down, and the link-local one is the MAC's.
