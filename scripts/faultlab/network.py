@@ -32,6 +32,7 @@ _WIRETAP = f"""table bridge wiretap {{
   chain crossing {{
     type filter hook prerouting priority 0
     ip daddr & 0.0.0.248 == 0.0.0.{STRANGERS} accept  # answers to a stranger quote its probe
+    ip saddr & 0.0.0.248 == 0.0.0.{STRANGERS} ip protocol icmp accept  # it quotes a late answer
     {_BETWEEN_HOSTS} counter name seen @nh,2400,128 0x{FILLER.hex() * 16} \\
       add @plain {{ ip saddr . ip daddr . ip protocol }}
   }}
