@@ -25,7 +25,7 @@ DATA_PATH = (
     Program("routes_rules", ("older_connections", "standby_gateway", "names_and_internet")),
     Program("fastdp", ("relays", "restarts")),
     Program("promises", ("fastdp", "stalled_helper")),
-    Program("pods", ("plain",)),
+    Program("pods", ("plain", "own_ipv6_addresses")),
     Program("spoof"),
     Program("marks"),
     Program("swift_kernel", ("checksums", "other_frames")),
