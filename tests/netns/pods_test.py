@@ -154,4 +154,23 @@ def own_ipv6_addresses():
                  lambda: addresses("p2", "dadfailed") == ["fd77::1"])
 
 
-main(idle, encrypted, encrypted_by_sleeve, plain, start_floods, own_ipv6_addresses)
+def ipv6_settings():
+    """A container's own IPv6 settings decide whether it has a link-local address, and which."""
+    def link_local_addresses(pod, setting):
+        netns.add(PREFIX + pod)
+        in_pod(pod, "sysctl", f"net.ipv6.conf.default.{setting}")
+        lab("weave", "h1", "attach", netns.path(PREFIX + pod))
+        check(f"With {setting}, the container reaches another over IPv4.", " 0% packet loss" in
+              in_pod(pod, "ping", "-c", "1", "-W", "5", pod_address("p1")))
+        return re.findall(r"inet6 (fe80:[^/]+)", in_pod(pod, "ip", "addr", "show"))
+
+    with running("--hosts", "1", "--password", "x"):
+        for pod, setting, count in (("p2", "disable_ipv6=1", 0),
+                                    ("p3", "addr_gen_mode=1", 0),
+                                    ("p4", "addr_gen_mode=3", 1)):
+            found = link_local_addresses(pod, setting)
+            check(f"With {setting}, its number of link-local addresses is {count}.",
+                  len(found) == count, " ".join(found))
+
+
+main(idle, encrypted, encrypted_by_sleeve, plain, start_floods, own_ipv6_addresses, ipv6_settings)
