@@ -71,6 +71,21 @@ def successors():
         standby.signal(signal.SIGKILL)
 
 
+def failed_standby():
+    """If it exits during its postStart hook, Kubernetes can take its pod for Ready."""
+    with Cluster(1, tls=False) as cluster:
+        start(cluster)
+        for name, value, cause in (("stored", "10.48.0.0/12", "stored range"),
+                                   ("invalid", "10.48.0.0/33", "IPALLOC_RANGE")):
+            pod = another(cluster, name, "--standby")
+            pod.start(IPALLOC_RANGE=value)
+            wait_for(f"With the range {value}, a standby logs the cause.", 20,
+                     lambda: pod.logged(cause))
+            check("It waits for the kubelet to stop it.", not pod.ended(1))
+            pod.signal(signal.SIGTERM)
+            check("It exits on SIGTERM.", pod.ended(2))
+
+
 def gateway():
     with Cluster(2, tls=False) as cluster:
         api, host = cluster.api, cluster.hosts[0]
@@ -155,4 +170,4 @@ def no_network():
         wait_for("the wait for a peer is bounded", 60, host.ready)
 
 
-main(successors, gateway, ineffective_settings, service_range, no_network)
+main(successors, failed_standby, gateway, ineffective_settings, service_range, no_network)

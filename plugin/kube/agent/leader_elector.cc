@@ -49,6 +49,13 @@ void SignalsHeard::hold() {
   ::sigprocmask(SIG_BLOCK, &set, nullptr);
 }
 
+void SignalsHeard::await(std::chrono::seconds longest) {
+  hold();
+  const sigset_t set = end_signals();
+  const timespec timeout{.tv_sec = longest.count(), .tv_nsec = 0};
+  ::sigtimedwait(&set, nullptr, &timeout);
+}
+
 SignalsHeard::SignalsHeard() {
   const sigset_t set = end_signals();
   ::sigprocmask(SIG_UNBLOCK, &set, nullptr);

@@ -25,6 +25,8 @@ std::string turn_file_of(const std::string& db_prefix);
 class SignalsHeard {
  public:
   static void hold();
+  // Returns when one of them arrives, or after that time. They stay held.
+  static void await(std::chrono::seconds longest);
   SignalsHeard();
   SignalsHeard(const SignalsHeard&) = delete;
   SignalsHeard& operator=(const SignalsHeard&) = delete;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // weave-kube: reads flags and environment, and runs the agent while it leads.
+#include <algorithm>
 #include <csignal>
 #include <cstdio>
 
@@ -27,6 +28,16 @@ kube::LaunchVariables variables(std::vector<std::string>& environment) {
   return out;
 }
 
+// The exit status of a start that ends early. It reads the role from the arguments, because the
+// options may have been invalid.
+int end_early(int status, const std::vector<std::string>& arguments) {
+  const auto has = [&](const char* flag) {
+    return std::ranges::count(arguments, flag) != 0;
+  };
+  if (status != 0 && has("--standby") && !has("--check-config")) kube::await_failed_hook();
+  return status;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -35,12 +46,12 @@ int main(int argc, char** argv) {
   if (argc == 4 && argv[1] == std::string_view(kube::kStatusChild))
     return kube::run_status_child(argv[2], argv[3]);
   std::vector<std::string> environment;
-  auto parsed =
-      kube::parse_options({argv + 1, argv + argc}, variables(environment), process::own_folder());
+  const std::vector<std::string> arguments(argv + 1, argv + argc);
+  auto parsed = kube::parse_options(arguments, variables(environment), process::own_folder());
   if (!parsed) {
     const weft::EarlyExit early = parsed.error();
     std::fputs(early.text.c_str(), early.code == 0 ? stdout : stderr);
-    return early.code;
+    return end_early(early.code, arguments);
   }
   if (const auto* leaving = std::get_if<kube::UninstallOptions>(&*parsed)) {
     return kube::uninstall(*leaving, kube::log_to_stderr(LogLevel::info));
@@ -63,7 +74,8 @@ int main(int argc, char** argv) {
                                .range = options.launch.range.text()},
                               log);
   if (elector.needs_preflight()) {
-    if (const int status = kube::preflight(options, environment, log); status != 0) return status;
+    if (const int status = kube::preflight(options, environment, log); status != 0)
+      return end_early(status, arguments);
   }
   return elector.run([&] {
     for (;;) {

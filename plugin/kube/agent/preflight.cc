@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "base/text.h"
+#include "plugin/kube/agent/leader_elector.h"
 #include "plugin/kube/agent/machines.h"
 #include "plugin/kube/agent/password_source.h"
 #include "plugin/kube/agent/state_file.h"
@@ -12,6 +13,13 @@
 #include "router/io/http_server.h"
 
 namespace weft::kube {
+namespace {
+
+// A standby that crashes at once must not become Ready. minReadySeconds would do that too, but can
+// pause a rollout with maxSurge.
+constexpr std::chrono::seconds kHookDelay(5);
+
+}  // namespace
 
 // Of all that the agent waits for, only the password can hold up a node that Weft has served: the
 // seed and the takeover are then decided from the stored state. Other nodes have nothing to lose.
@@ -46,9 +54,7 @@ void await_primary(const AgentOptions& options, const Log& log) {
   const PodPlace own{
       .name_space = options.name_space, .pod = options.pod_name, .node = options.launch.node_name};
   if (own.pod.empty()) return;
-  // A standby that crashes at once must not become Ready. minReadySeconds would do that too, but
-  // can pause a rollout with maxSurge.
-  std::this_thread::sleep_for(std::chrono::seconds(5));
+  std::this_thread::sleep_for(kHookDelay);
   io::EventLoop loop;
   Machines machines(loop, options.cluster, log, [](const Effect&) {});
   StandbyGate gate(own.pod);
@@ -70,6 +76,11 @@ void await_primary(const AgentOptions& options, const Log& log) {
   });
   timer.arm(loop.now());
   loop.run();
+}
+
+// The wait ends before a hook whose own check has passed could return.
+void await_failed_hook() {
+  SignalsHeard::await(kHookDelay - std::chrono::seconds(1));
 }
 
 void drop_unusable_listeners(io::EventLoop& loop, std::vector<std::string>& arguments,
