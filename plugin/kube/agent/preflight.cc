@@ -15,7 +15,7 @@
 namespace weft::kube {
 namespace {
 
-// A standby that crashes at once must not become Ready. minReadySeconds would do that too, but can
+// Makes the hook fail if the standby crashes at once. minReadySeconds would cover that too, but can
 // pause a rollout with maxSurge.
 constexpr std::chrono::seconds kHookDelay(5);
 
@@ -78,7 +78,7 @@ void await_primary(const AgentOptions& options, const Log& log) {
   loop.run();
 }
 
-// The wait ends before a hook whose own check has passed could return.
+// The wait is shorter than the delay of a hook whose own check has passed.
 void await_failed_hook() {
   SignalsHeard::await(kHookDelay - std::chrono::seconds(1));
 }

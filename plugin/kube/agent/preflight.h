@@ -18,9 +18,10 @@ int preflight(const AgentOptions& options, std::vector<std::string> environment,
 // For the standby's postStart hook: returns once StandbyGate lets this pod become Ready.
 void await_primary(const AgentOptions& options, const Log& log);
 
-// For a standby that has failed its check, before it exits. Its postStart hook fails too, and the
-// kubelet then stops it. If it exits by itself at that moment, the runtime can still report it as
-// running. Its pod is then briefly Ready, and the rollout deletes the working standby.
+// For a standby that has failed its check, before it exits. Its postStart hook has the same
+// environment, so it normally fails too, and the kubelet stops the container. One that exits by
+// itself during the hook can still be reported as running. Its pod is then briefly Ready, and the
+// rollout deletes the working standby.
 void await_failed_hook();
 
 // Removes weaver's metrics or status address if it cannot be bound, because a standby must keep the
