@@ -225,6 +225,7 @@ class Allocator {
   void retry_pending();
   Progress try_allocate(PendingAllocate& request);
   bool awaits_newer_ring() const;
+  bool awaits_gateway() const;
   IpRange choose(const std::string& owner, IpRange range);
   Progress try_claim(PendingClaim& request);
   std::optional<std::string> why_no_host(const Claim& wanted) const;

@@ -106,6 +106,10 @@ Allocator::Progress Allocator::try_allocate(PendingAllocate& request) {
     request.waits_for = "a peer's ring, which is newer than ours";
     return Progress::waiting;
   }
+  if (awaits_gateway()) {
+    request.waits_for = "the owner of the bridge's address to answer";
+    return Progress::waiting;
+  }
   if (auto addr = space_.allocate(choose(owner, subnet.host_range()))) {
     Cidr address = *Cidr::make(*addr, subnet.prefix_len());
     record(owner, address);
@@ -152,6 +156,16 @@ IpRange Allocator::choose(const std::string& owner, IpRange range) {
 // addresses that it calls free. The first ring from a peer settles that.
 bool Allocator::awaits_newer_ring() const {
   return ring_outdated_ && now_ < *ring_known_at_ + kOutdatedWaitTime;
+}
+
+// An owner that is not in the topology delays nothing: it is usually this host itself, under the
+// name that it had before it lost its state. A route is not required, because a neighbor can donate
+// space before routes are computed.
+bool Allocator::awaits_gateway() const {
+  return now_ < *ring_known_at_ + kGatewayWaitTime &&
+         std::ranges::any_of(claims_, [this](const PendingClaim& claim) {
+           return claim.wanted.is_gateway && !claim.denied && mesh_.known(claim.asked);
+         });
 }
 
 void Allocator::serve(RequestId id, Claim wanted) {

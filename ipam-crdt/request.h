@@ -34,6 +34,8 @@ struct Claim {
   // An interface of this host has the address already. If another peer refuses it, it is recorded
   // all the same, so that the status shows the duplicate.
   bool in_use = false;
+  // New containers would route through the address, so allocations wait for its owner's answer.
+  bool is_gateway = false;
 };
 // Releases one address of the owner, or all, and cancels its pending requests. Replies: Done,
 // Refused.

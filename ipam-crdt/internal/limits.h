@@ -33,6 +33,9 @@ inline constexpr std::size_t kPendingMax = 65536;
 // An outdated ring gives out no address before a peer's is heard, or until this long after the
 // start: the peers may all be away.
 inline constexpr std::chrono::seconds kOutdatedWaitTime{10};
+// Allocations wait for the answer to a gateway's claim until this long after the ring is known: a
+// peer that is connected may run without an allocator, and never answer.
+inline constexpr std::chrono::seconds kGatewayWaitTime{60};
 // Limit of resting addresses: more than a host releases in that time, unless it clears all of them.
 inline constexpr std::size_t kRestingMax = 1024;
 // Limit of remembered peers whose ring has other seeds than ours; more add no information.

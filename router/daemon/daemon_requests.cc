@@ -303,7 +303,8 @@ void Daemon::claim_bridge_addresses() {
     (void)ask(ipam::Claim{.owner = std::string(owner),
                           .address = address,
                           .no_error_on_unknown = true,
-                          .in_use = owner == kExposeIdent},
+                          .in_use = owner == kExposeIdent,
+                          .is_gateway = owner == kExposeIdent && options_.on_node},
               [address](const ipam::Outcome& outcome) {
                 const auto* refused = std::get_if<ipam::effect::Refused>(&outcome);
                 if (refused == nullptr) return;

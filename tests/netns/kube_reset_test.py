@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import signal
+import time
 
 from harness import check, main, netns, require, wait_for
 from kube_lab import RANGE, Cluster, seed_of
@@ -156,22 +157,56 @@ def state_of_weave():
               peer_name(host) != WEAVES_NAME)
 
 
+def leave_with_a_foreign_gateway(cluster, cleaned, first):
+    stop(cleaned)
+    shutil.rmtree(f"{cleaned.root}/weavedb")
+    os.mkdir(f"{cleaned.root}/weavedb")
+    new_cluster(cluster, "second")
+    start(first)
+    require("both bridges have one address", gateways(cleaned) == gateways(first))
+
+
+def check_own_gateway(cleaned, first):
+    wait_for("the cleaned node is ready", 45, cleaned.ready)
+    check("it is ready only with a gateway of its own",
+          len(gateways(cleaned)) == 1 and gateways(cleaned) != gateways(first), gateways(cleaned))
+    wait_for("and is healthy", 30, lambda: cleaned.operator("status", "--check")[0] == 0)
+
+
+def claims_gateway(host):
+    code, report, _ = host.operator("report")
+    return code == 0 and bool(json.loads(report)["IPAM"]["PendingClaims"])
+
+
 def foreign_gateway():
     with Cluster(2, tls=False) as cluster:
         cleaned, first = cluster.hosts
         cluster.api_up()
         start(cleaned)
-        stop(cleaned)
-        shutil.rmtree(f"{cleaned.root}/weavedb")
-        os.mkdir(f"{cleaned.root}/weavedb")
-        new_cluster(cluster, "second")
-        start(first)
-        require("both bridges have one address", gateways(cleaned) == gateways(first))
+        leave_with_a_foreign_gateway(cluster, cleaned, first)
+        cleaned.start(**ON_NODE)
+        check_own_gateway(cleaned, first)
+
+
+def slow_owner_of_a_foreign_gateway():
+    with Cluster(3, tls=False) as cluster:
+        cleaned, first, donor = cluster.hosts
+        cluster.api_up()
         start(cleaned)
-        check("the cleaned node is ready only with a gateway of its own",
-              len(gateways(cleaned)) == 1 and gateways(cleaned) != gateways(first),
-              gateways(cleaned))
-        wait_for("and is healthy", 30, lambda: cleaned.operator("status", "--check")[0] == 0)
+        leave_with_a_foreign_gateway(cluster, cleaned, first)
+        start(donor)
+        owner = first.weaver()
+        netns.signal_pid(owner, signal.SIGSTOP)
+        try:
+            cleaned.start(**ON_NODE)
+            wait_for("the cleaned node claims its gateway", 30,
+                     lambda: claims_gateway(cleaned))
+            time.sleep(11)  # If it asks the owner for space, it turns to the donor within 10 s.
+            check("it is not ready before the owner has answered", not cleaned.ready(),
+                  gateways(cleaned))
+        finally:
+            netns.signal_pid(owner, signal.SIGCONT)
+        check_own_gateway(cleaned, first)
 
 
 def another_pod_cidr():
@@ -187,4 +222,4 @@ def another_pod_cidr():
 
 
 main(another_cluster, late_api_server, restored_etcd, state_of_weave, foreign_gateway,
-     another_pod_cidr)
+     slow_owner_of_a_foreign_gateway, another_pod_cidr)

@@ -225,6 +225,41 @@ TEST_CASE("allocator: an address in use that its owner denies is a stray, and is
   CHECK(solo->load().claims == 0);
 }
 
+TEST_CASE("allocator: allocations wait until the owner of a claimed gateway answers") {
+  Solo solo({.init = kBoth});
+  solo.reachable = {kOther};
+  solo.ask(Claim{.owner = "bridge",
+                 .address = *Cidr::parse("10.32.0.200/24"),
+                 .in_use = true,
+                 .is_gateway = true});
+  CHECK(solo.allocate("bridge").empty());
+  solo.pass(std::chrono::seconds(30));
+  CHECK(solo.answer().empty());
+  SUBCASE("the bridge gets no second address if the owner hands it over") {
+    CHECK(solo.hear(given(solo.ring(), kOther, single("10.32.0.200"), kSelf)).empty());
+    CHECK(solo.answer() == "10.32.0.200/24");
+  }
+  SUBCASE("a refusal ends the wait") {
+    solo.deny(single("10.32.0.200"));
+    CHECK(solo.allocate("a") == "10.32.0.1/24");
+  }
+  SUBCASE("the wait ends when the owner goes offline") {
+    solo.reachable = {};
+    CHECK(solo.allocate("a") == "10.32.0.1/24");
+  }
+  SUBCASE("the wait ends after a minute") {
+    solo.pass(std::chrono::seconds(31));
+    CHECK(solo.answer() == "10.32.0.1/24");
+  }
+}
+
+TEST_CASE("allocator: the claim of an address that is no gateway delays no allocation") {
+  Solo solo({.init = kBoth});
+  solo.reachable = {kOther};
+  solo.ask(Claim{.owner = "_", .address = *Cidr::parse("10.32.0.200/24"), .in_use = true});
+  CHECK(solo.allocate("a") == "10.32.0.1/24");
+}
+
 TEST_CASE("allocator: two seeds: both lists are named, and it goes on serving") {
   Solo self({.init = kAlone});
   self.allocate("a");
