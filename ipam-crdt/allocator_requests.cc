@@ -158,14 +158,17 @@ bool Allocator::awaits_newer_ring() const {
   return ring_outdated_ && now_ < *ring_known_at_ + kOutdatedWaitTime;
 }
 
-// An owner that is not in the topology delays nothing: it is usually this host itself, under the
-// name that it had before it lost its state. A route is not required, because a neighbor can donate
-// space before routes are computed.
+// The owner needs no route, because a neighbor can donate space before routes are computed. An
+// owner with our nickname is this host before it lost its state. That one never answers, and stays
+// in the topology for as long as a failed neighbor lists it.
 bool Allocator::awaits_gateway() const {
+  const auto will_be_answered = [this](const PendingClaim& claim) {
+    if (!claim.wanted.is_gateway || claim.denied || !mesh_.known(claim.asked)) return false;
+    const auto nickname = nicknames_.find(claim.asked);
+    return nickname == nicknames_.end() || nickname->second != config_.nickname;
+  };
   return now_ < *ring_known_at_ + kGatewayWaitTime &&
-         std::ranges::any_of(claims_, [this](const PendingClaim& claim) {
-           return claim.wanted.is_gateway && !claim.denied && mesh_.known(claim.asked);
-         });
+         std::ranges::any_of(claims_, will_be_answered);
 }
 
 void Allocator::serve(RequestId id, Claim wanted) {
