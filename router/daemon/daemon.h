@@ -76,6 +76,7 @@ class Daemon final : public Control {
 
   Snapshot snapshot(gossip::Detail detail) override;
   bool ready() const override { return ready_; }
+  bool refuses_pods() const override { return options_.on_node && has_denied_gateway(); }
   Result<void, Failure> connect(const std::vector<std::string>& targets, bool replace) override;
   void forget(const std::vector<std::string>& targets) override;
   void on_host_removed(const std::string& host) override;

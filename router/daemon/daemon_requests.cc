@@ -259,8 +259,7 @@ ipam::RequestId Daemon::ask(ipam::Request request, IpamCallback done) {
   const ipam::RequestId id{++last_request_};
   const auto* allocate = std::get_if<ipam::Allocate>(&request);
   if (allocate != nullptr && options_.on_node && allocate->owner != kNextExposeIdent) {
-    const ipam::effect::Refused no_gateway{
-        .reason = "the pods' gateway address belongs to another node: see weave status"};
+    const ipam::effect::Refused no_gateway{.reason = kForeignGateway};
     if (has_denied_gateway()) {
       loop_.post([no_gateway, done = std::move(done)] { done(no_gateway); });
       return id;

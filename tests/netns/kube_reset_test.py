@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """weave-kube on nodes that keep their disk and bridge while their cluster is replaced."""
+import contextlib
 import copy
 import json
 import os
@@ -9,7 +10,7 @@ import shutil
 import signal
 import time
 
-from harness import check, main, netns, require, wait_for
+from harness import check, main, netns, pod, require, wait_for
 from kube_lab import RANGE, Cluster, seed_of
 
 OTHER_RANGE = "10.244.0.0/16"
@@ -157,10 +158,24 @@ def state_of_weave():
               peer_name(host) != WEAVES_NAME)
 
 
+def delete_state(host):
+    stop(host)
+    shutil.rmtree(f"{host.root}/weavedb")
+    os.mkdir(f"{host.root}/weavedb")
+
+
+@contextlib.contextmanager
+def frozen_weaver(host):
+    pid = host.weaver()
+    netns.signal_pid(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        netns.signal_pid(pid, signal.SIGCONT)
+
+
 def leave_with_a_foreign_gateway(cluster, cleaned, first):
-    stop(cleaned)
-    shutil.rmtree(f"{cleaned.root}/weavedb")
-    os.mkdir(f"{cleaned.root}/weavedb")
+    delete_state(cleaned)
     new_cluster(cluster, "second")
     start(first)
     require("both bridges have one address", gateways(cleaned) == gateways(first))
@@ -195,18 +210,49 @@ def slow_owner_of_a_foreign_gateway():
         start(cleaned)
         leave_with_a_foreign_gateway(cluster, cleaned, first)
         start(donor)
-        owner = first.weaver()
-        netns.signal_pid(owner, signal.SIGSTOP)
-        try:
+        with frozen_weaver(first):
             cleaned.start(**ON_NODE)
             wait_for("the cleaned node claims its gateway", 30,
                      lambda: claims_gateway(cleaned))
             time.sleep(11)  # If it asks the owner for space, it turns to the donor within 10 s.
             check("it is not ready before the owner has answered", not cleaned.ready(),
                   gateways(cleaned))
-        finally:
-            netns.signal_pid(owner, signal.SIGCONT)
         check_own_gateway(cleaned, first)
+
+
+def late_refusal_of_a_gateway():
+    with Cluster(3, tls=False) as cluster:
+        cleaned, first, donor = cluster.hosts
+        cluster.api_up()
+        start(cleaned)
+        old, _ = cleaned.attach("old")
+        leave_with_a_foreign_gateway(cluster, cleaned, first)
+        start(donor)
+        stop(first)
+        start(cleaned)
+        first.start(**ON_NODE)
+        wait_for("when the owner returns and refuses the gateway, the node is no longer ready", 45,
+                 lambda: "belongs to another node" in cleaned.get("/readyz")[1])
+        check("the CNI status does not fail, which would evict its pods",
+              cleaned.cni_status()[0] == 0, cleaned.cni_status())
+        pod.call(cleaned.host, f"{cleaned.root}/opt/cni/bin", "DEL", pod.container_id("old"), old)
+        check_own_gateway(cleaned, first)
+
+
+def lost_state_beside_a_hung_node():
+    with Cluster(3, tls=False) as cluster:
+        cleaned, other, hung = cluster.hosts
+        cluster.api_up()
+        start(cleaned)
+        start(other, hung)
+        wait_for("all are connected", 30, lambda: all(
+            host.weave("connections").count("established") == 2 for host in cluster.hosts))
+        cleaned.attach("old")
+        with frozen_weaver(hung):
+            delete_state(cleaned)
+            cleaned.start(**ON_NODE)
+            wait_for("a node does not wait a minute for the answer of its former self", 30,
+                     cleaned.ready)
 
 
 def another_pod_cidr():
@@ -222,4 +268,5 @@ def another_pod_cidr():
 
 
 main(another_cluster, late_api_server, restored_etcd, state_of_weave, foreign_gateway,
-     slow_owner_of_a_foreign_gateway, another_pod_cidr)
+     slow_owner_of_a_foreign_gateway, late_refusal_of_a_gateway, lost_state_beside_a_hung_node,
+     another_pod_cidr)

@@ -57,7 +57,7 @@ io::HttpCaller::CallId DaemonApi::ask(HttpCall call, Done done) {
 
 void DaemonApi::health(std::function<void(const Health&)> done) {
   HttpCall call;
-  call.target = "/readyz";
+  call.target = "/readyz?for=pods";
   call.timeout = kHealthTimeout;
   ask(std::move(call), [done = std::move(done)](const Result<HttpResponse>& answer) {
     done({.answers = answer.has_value(), .ready = good(answer), .text = complaint(answer)});

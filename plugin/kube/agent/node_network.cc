@@ -84,8 +84,7 @@ void NodeNetwork::keep_gateway() {
 // Weaver gives the bridge the same address as before, if it had one.
 void NodeNetwork::expose(std::optional<Cidr> wish) {
   not_serving(Phase::exposing,
-              "no address for the bridge: the peers have not agreed on the "
-              "address ring; see weave status ipam");
+              "no address for the bridge: weaver waits for other peers; see weave status");
   daemon_.expose(wish, [this](const Result<Cidr, Failure>& exposed) {
     if (phase_ != Phase::exposing) return;
     if (!exposed) return not_serving(Phase::starting, exposed.error().text);

@@ -162,7 +162,11 @@ void serve_alive(const ApiCall& call) {
   call.reply(text_reply(200, "alive\n"));
 }
 
+// weave-kube asks with ?for=pods. The CNI plugin's STATUS does not, because its failure would evict
+// the running pods.
 void serve_ready(const ApiCall& call) {
+  if (call.request().parameter("for") == "pods" && call.control.refuses_pods())
+    return call.reply(text_reply(503, std::string(kForeignGateway) + "\n"));
   const bool ready = call.control.ready();
   call.reply(ready ? text_reply(200, "ready\n") : text_reply(503, "not ready yet\n"));
 }

@@ -24,6 +24,9 @@ class DockerControl;     // docker_control.h
 
 using IpamCallback = std::function<void(const ipam::Outcome&)>;
 
+inline constexpr const char* kForeignGateway =
+    "the pods' gateway address belongs to another node: see weave status";
+
 class Control {
  public:
   Control() = default;
@@ -35,6 +38,8 @@ class Control {
   // updates the table of hosts.
   virtual Snapshot snapshot(gossip::Detail detail) = 0;
   virtual bool ready() const = 0;  // Snapshot::ready, without the cost of a snapshot
+  // This is a Kubernetes node whose gateway address belongs to another node.
+  virtual bool refuses_pods() const = 0;
 
   // Mesh. The error text names every target that was refused.
   virtual Result<void, Failure> connect(const std::vector<std::string>& targets, bool replace) = 0;

@@ -88,6 +88,14 @@ TEST_CASE("api: ready: status and readyz are 503 until the daemon serves, health
   CHECK(w.status("GET", "/readyz") == 200);
 }
 
+TEST_CASE("api: a foreign gateway fails only the readiness check that asks about pods") {
+  World w;
+  CHECK(w.status("GET", "/readyz?for=pods") == 200);
+  w.control.has_foreign_gateway = true;
+  CHECK(w.status("GET", "/readyz?for=pods") == 503);
+  CHECK(w.status("GET", "/readyz") == 200);
+}
+
 TEST_CASE("api: status: format=json answers JSON everywhere, another format is refused") {
   World w;
   for (const char* path : kStatusPaths) {

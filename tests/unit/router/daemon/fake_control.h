@@ -30,6 +30,8 @@ class FakeControl final : public Control {
   }
   gossip::Detail last_detail = gossip::Detail::full;
   bool ready() const override { return seen.ready; }
+  bool refuses_pods() const override { return has_foreign_gateway; }
+  bool has_foreign_gateway = false;
   Result<void, Failure> connect(const std::vector<std::string>& wanted, bool replace) override;
   void forget(const std::vector<std::string>& unwanted) override;
   void on_host_removed(const std::string& host) override { removed.push_back(host); }
