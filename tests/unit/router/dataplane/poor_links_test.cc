@@ -114,6 +114,26 @@ TEST_CASE("poor links: random loss of up to five packets in six changes neither 
   }
 }
 
+TEST_CASE("poor links: a short stall at the start of an overload does not end the path") {
+  for (const auto stall : {500ms, 700ms, 900ms}) {
+    for (auto before = 0ms; before < 500ms; before += 25ms) {
+      CAPTURE(stall.count());
+      CAPTURE(before.count());
+      PoorLink link;
+      link.talk(2s);
+      link.world.run_for(1010ms - link.world.now.time_since_epoch() % 1s);  // past a heartbeat
+      // The first few heartbeats of an overload are often all lost.
+      link.set_loss(1);
+      link.world.run_for(2s);
+      link.set_loss(5.0 / 6);
+      link.world.run_for(before);
+      link.world.now += stall;
+      link.talk(5s);
+      CHECK(link.paths_lost() == 0);
+    }
+  }
+}
+
 TEST_CASE("poor links: links that share a full queue do not take each other's only free place") {
   SwiftWorld world;
   world.add_host(true);

@@ -53,25 +53,34 @@ std::optional<TimePoint> Path::lost_at() const {
   if (unanswered_ <= (silence_max() - 3 * heartbeat_interval() / 2) / kHeartbeatAgain) {
     return std::nullopt;
   }
-  if (quality_.congested()) return silent_from_ + kSilenceMaxCongested;
+  const TimePoint latest = silent_from_ + kSilenceMaxCongested;
+  if (quality_.congested() || urgent_sent_ < urgent_needed()) return latest;
   // The urgent heartbeats need a round trip to be answered. A queue that already holds seconds of
   // data can grow by as much again.
   const Duration round_trip = round_trip_.value_or(Duration());
-  return silent_from_ + std::min<Duration>(std::max(silence_max() + round_trip, 4 * round_trip),
-                                           kSilenceMaxCongested);
+  return std::min(latest, std::max({silent_from_ + silence_max() + round_trip,
+                                    silent_from_ + 4 * round_trip, needed_sent_at_ + round_trip}));
+}
+
+Duration Path::urgent_interval() const {
+  return pace_ != Pace::busy && quality_.clean() ? kHeartbeatUrgentIdle : kHeartbeatUrgent;
+}
+
+// Three quarters of those that fit into their time: a host that is on time always sends so many.
+int Path::urgent_needed() const {
+  return is_resting_direct() ? 0 : static_cast<int>(silence_max() / 4 / urgent_interval());
 }
 
 // A host that runs late itself does not add to its load.
 std::optional<TimePoint> Path::next_urgent() const {
-  const bool unhurried = stretch_ > 1 || (config_.direct && pace_ == Pace::resting);
+  const bool unhurried = stretch_ > 1 || is_resting_direct();
   if (!up() || unhurried || unanswered_ <= kOverdueAfter) return std::nullopt;
   // Paths that kept step would always lose a full queue's one free place to the first of them.
   const std::uint64_t ends =
       std::uint64_t{remote_.ip.last_32_bits().value} << 32U | config_.local.last_32_bits().value;
   const auto percent = static_cast<int>(50 + mix(mix(ends + remote_.port) ^ number_) % 100);
-  const bool is_idle = pace_ != Pace::busy && quality_.clean();
-  const Duration mean = is_idle ? kHeartbeatUrgentIdle : kHeartbeatUrgent;
-  return std::max(silent_from_ + 2 * silence_max() / 3, heartbeat_sent_at_ + mean * percent / 100);
+  return std::max(silent_from_ + 2 * silence_max() / 3,
+                  heartbeat_sent_at_ + urgent_interval() * percent / 100);
 }
 
 template <class Change>
@@ -105,7 +114,7 @@ void Path::begin_probing(TimePoint now, TunnelEffects& out) {
     retry_at_.reset();
     echoes_ = 0;
     good_at_ = answered_at_ = silent_from_ = now;
-    unanswered_ = 0;
+    unanswered_ = urgent_sent_ = 0;
     translated_ = false;
     send_heartbeat(now, out);
   });
@@ -199,8 +208,7 @@ void Path::send_heartbeat(TimePoint now, TunnelEffects& out) {
   // Heartbeats take turns over all streams, so that no worker can fail unnoticed.
   send(now, {.stream = next_stream()}, true, out);
   if (up() && unanswered_ == 0) quality_.on_sample_sent(number_);
-  const bool unhurried = config_.direct && up() && pace_ == Pace::resting;
-  const int stretch = unhurried ? kRestingDirectStretch : stretch_;
+  const int stretch = up() && is_resting_direct() ? kRestingDirectStretch : stretch_;
   heartbeat_at_ = now + stretch * (up() ? kHeartbeatAgain : kHeartbeatProbing);
   if (up() && unanswered_ == 0 && now - answered_at_ > 3 * heartbeat_interval() / 2) {
     // After a rest or a stall, the answer gets as much time as it has on a busy path.
@@ -344,7 +352,7 @@ void Path::on_echo(TimePoint now, const Probe& echo, TunnelEffects& out) {
 void Path::on_good(TimePoint now, const Sent& sent, Endpoint seen) {
   good_at_ = std::max(good_at_, sent.at);
   answered_at_ = silent_from_ = now;
-  unanswered_ = 0;
+  unanswered_ = urgent_sent_ = 0;
   quality_.on_echo(sent.number, now - sent.at);
   // Behind a long queue, each late echo would otherwise cause another heartbeat.
   if (up()) heartbeat_at_ = std::max(next_heartbeat(), heartbeat_sent_at_ + kHeartbeatAgain);
@@ -394,8 +402,9 @@ void Path::on_deadline(TimePoint now, TunnelEffects& out) {
   if (state_ == State::down && retry_at_ && *retry_at_ <= now) return begin_probing(now, out);
   if (state_ != State::probing && state_ != State::up) return;
   const auto send_urgent = [&] {
-    if (const auto urgent = next_urgent(); urgent && *urgent <= now)
-      send(now, {.stream = next_stream()}, true, out);
+    if (const auto urgent = next_urgent(); !urgent || *urgent > now) return;
+    send(now, {.stream = next_stream()}, true, out);
+    if (urgent_sent_++ < urgent_needed()) needed_sent_at_ = now;
   };
   if (heartbeat_at_ && *heartbeat_at_ <= now) {
     send_heartbeat(now, out);

@@ -161,6 +161,10 @@ class Path {
   void on_good(TimePoint now, const Sent& sent, Endpoint seen);
   TimePoint next_heartbeat() const;
   std::optional<TimePoint> next_urgent() const;
+  Duration urgent_interval() const;
+  // How many urgent heartbeats must have been sent before the usual silence ends the path.
+  int urgent_needed() const;
+  bool is_resting_direct() const { return config_.direct && pace_ == Pace::resting; }
   void send_round(TimePoint now, const ProbeRound& round, Purpose probe, Purpose control,
                   TunnelEffects& out);
   void send_heartbeat(TimePoint now, TunnelEffects& out);
@@ -207,10 +211,12 @@ class Path {
   std::uint8_t stream_ = 0;         // of the next heartbeat
   int echoes_ = 0;                  // since probing began
   bool was_up_ = false;
-  TimePoint good_at_;      // when the latest answered heartbeat was sent, or probing began
-  TimePoint answered_at_;  // when its answer came
-  TimePoint silent_from_;  // the same, without the time for which the path then rested
-  int unanswered_ = 0;     // heartbeats since that answer
+  TimePoint good_at_;         // when the latest answered heartbeat was sent, or probing began
+  TimePoint answered_at_;     // when its answer came
+  TimePoint silent_from_;     // the same, without the time for which the path then rested
+  int unanswered_ = 0;        // heartbeats since that answer
+  int urgent_sent_ = 0;       // urgent heartbeats since then, which `unanswered_` does not count
+  TimePoint needed_sent_at_;  // the last one within urgent_needed()
   TimePoint up_since_;
   std::optional<TimePoint> heartbeat_at_;
   TimePoint heartbeat_sent_at_;
