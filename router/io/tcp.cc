@@ -33,7 +33,8 @@ constexpr std::size_t kKeptQueueMemory = 256 * 1024;
 // probe, since the kernel then retransmits that instead. Any TCP answers, that of Weave's hosts,
 // too.
 constexpr int kKeepAliveIdle = 10;  // s
-constexpr int kKeepAliveInterval = 3;
+// Ten probes fit into the remaining time, so that an overloaded line does not lose them all.
+constexpr int kKeepAliveInterval = 1;
 constexpr int kUnansweredMax = 20'000;  // ms; also for what was sent and not acknowledged
 constexpr int kUnansweredMaxPatient = 180'000;
 constexpr std::chrono::seconds kBackOffMax{6};
@@ -64,6 +65,8 @@ void prepare(int fd) {
   set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, kKeepAliveIdle);
   set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, kKeepAliveInterval);
   set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, kUnansweredMax);
+  // Six retransmissions without back-off nearly double the tries that fit into that time.
+  set_option(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, 1);
   const linger reset_on_close{.l_onoff = 1, .l_linger = 0};
   ::setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset_on_close, sizeof reset_on_close);
 }
@@ -273,7 +276,6 @@ std::optional<Duration> TcpStream::min_round_trip() const {
 
 void TcpStream::set_patient(bool patient) {
   const int fd = state_->socket.native_handle();
-  set_option(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, patient ? 1 : 0);
   set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, patient ? kUnansweredMaxPatient : kUnansweredMax);
   tcp_info info{};
   socklen_t size = sizeof info;

@@ -54,8 +54,8 @@ class TcpStream {
   bool is_acknowledged() const;
   // The shortest that the kernel has measured in the last five minutes.
   std::optional<Duration> min_round_trip() const;
-  // For a peer that is known to be alive behind a lossy path: the kernel retransmits more often,
-  // and gives up much later. Afterward, a stream that is in a long back-off is closed.
+  // For a peer that is known to be alive behind a lossy path: the kernel gives up much later.
+  // Afterward, a stream that is in a long back-off is closed.
   void set_patient(bool patient);
   // For a stream that carries many flows, which would share one window that each loss shrinks.
   // BBR ignores light loss. Where the kernel lacks it, nothing changes. Further calls cost nothing.

@@ -50,6 +50,24 @@ def overloaded_queue():
     _overload("queue=20p")
 
 
+def loss_that_heartbeats_miss():
+    """A full queue can drop most of TCP's packets, while swift's heartbeats find a free place."""
+    with running("--hosts", "2", "--password", "x"):
+        await_swift()
+        time.sleep(3)  # for the gossip of the start
+        closed = metric("h1", "weave_connection_terminations_total")
+        from_h1 = 'oifname "h2" meta l4proto tcp'
+        drop_at_switch(f"{from_h1} ip length > 100 numgen inc mod 1000 < 10")
+        state().host("h1").http("PUT", f"/name/c/{pod_address('p1')}?fqdn=db.weave.local")
+        wait_for("gossip arrives although ten segments in a row are lost", 18,
+                 lambda: "db" in status("h2", "dns").split())
+        time.sleep(1)  # for the last acknowledgments
+        drop_at_switch(f"{from_h1} ip length < 100 numgen inc mod 5 < 4")
+        time.sleep(25)
+        check("the connection has lasted although four keepalives in five are lost",
+              metric("h1", "weave_connection_terminations_total") == closed)
+
+
 def heavy_loss():
     with running("--hosts", "2", "--password", "x"):
         await_swift()
@@ -245,4 +263,4 @@ if __name__ == "__main__":
          mtu_of_the_route, private_second_interface, one_subnet_behind_two_nats, nearest_relay,
          nearest_relay_in_the_kernel, private_network_without_udp, private_network_with_one_way_udp,
          narrow_private_network, join_without_private_udp, rate_limited_port,
-         private_network_loses_udp)
+         private_network_loses_udp, loss_that_heartbeats_miss)
