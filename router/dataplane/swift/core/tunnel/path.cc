@@ -54,33 +54,32 @@ std::optional<TimePoint> Path::lost_at() const {
     return std::nullopt;
   }
   const TimePoint latest = silent_from_ + kSilenceMaxCongested;
-  if (quality_.congested() || urgent_sent_ < urgent_needed()) return latest;
+  if (quality_.congested()) return latest;
+  const TimePoint sent_by = silent_from_ + kSilenceMaxLate;
+  const TimePoint sent = owes_urgent() ? sent_by : std::min(needed_sent_at_, sent_by);
   // The urgent heartbeats need a round trip to be answered. A queue that already holds seconds of
   // data can grow by as much again.
   const Duration round_trip = round_trip_.value_or(Duration());
   return std::min(latest, std::max({silent_from_ + silence_max() + round_trip,
-                                    silent_from_ + 4 * round_trip, needed_sent_at_ + round_trip}));
+                                    silent_from_ + 4 * round_trip, sent + round_trip}));
 }
 
-Duration Path::urgent_interval() const {
-  return pace_ != Pace::busy && quality_.clean() ? kHeartbeatUrgentIdle : kHeartbeatUrgent;
+// A direct path has a relay to fall back on, and no frame waits for an idle one.
+bool Path::owes_urgent() const {
+  return pace_ == Pace::busy && !config_.direct && urgent_sent_ < kUrgentNeeded;
 }
 
-// Three quarters of those that fit into their time: a host that is on time always sends so many.
-int Path::urgent_needed() const {
-  return is_resting_direct() ? 0 : static_cast<int>(silence_max() / 4 / urgent_interval());
-}
-
-// A host that runs late itself does not add to its load.
+// A host that runs late itself adds no more to its load than it must.
 std::optional<TimePoint> Path::next_urgent() const {
-  const bool unhurried = stretch_ > 1 || is_resting_direct();
+  const bool unhurried = (stretch_ > 1 && !owes_urgent()) || is_resting_direct();
   if (!up() || unhurried || unanswered_ <= kOverdueAfter) return std::nullopt;
   // Paths that kept step would always lose a full queue's one free place to the first of them.
   const std::uint64_t ends =
       std::uint64_t{remote_.ip.last_32_bits().value} << 32U | config_.local.last_32_bits().value;
   const auto percent = static_cast<int>(50 + mix(mix(ends + remote_.port) ^ number_) % 100);
-  return std::max(silent_from_ + 2 * silence_max() / 3,
-                  heartbeat_sent_at_ + urgent_interval() * percent / 100);
+  const bool is_idle = pace_ != Pace::busy && quality_.clean();
+  const Duration mean = is_idle ? kHeartbeatUrgentIdle : kHeartbeatUrgent;
+  return std::max(silent_from_ + 2 * silence_max() / 3, heartbeat_sent_at_ + mean * percent / 100);
 }
 
 template <class Change>
@@ -404,7 +403,8 @@ void Path::on_deadline(TimePoint now, TunnelEffects& out) {
   const auto send_urgent = [&] {
     if (const auto urgent = next_urgent(); !urgent || *urgent > now) return;
     send(now, {.stream = next_stream()}, true, out);
-    if (urgent_sent_++ < urgent_needed()) needed_sent_at_ = now;
+    if (owes_urgent()) needed_sent_at_ = now;
+    ++urgent_sent_;
   };
   if (heartbeat_at_ && *heartbeat_at_ <= now) {
     send_heartbeat(now, out);

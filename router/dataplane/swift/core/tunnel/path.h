@@ -79,6 +79,10 @@ class Path {
   // The same on an idle path that has lost nothing lately. There, a stalled peer is more likely
   // than heavy loss, and all its neighbors would add to its load at once.
   static constexpr std::chrono::microseconds kHeartbeatUrgentIdle{40'000};
+  // Three quarters of those that fit into their second. A host that is on time always sends so
+  // many, and one that stalls gets until kSilenceMaxLate to do so.
+  static constexpr int kUrgentNeeded = 50;
+  static constexpr std::chrono::seconds kSilenceMaxLate{5};
   // Of the MTU and the source ports, so that the status of an idle path stays true.
   static constexpr std::chrono::seconds kCheckWatched{40};
   static constexpr std::chrono::seconds kProbingMax{3};
@@ -161,9 +165,8 @@ class Path {
   void on_good(TimePoint now, const Sent& sent, Endpoint seen);
   TimePoint next_heartbeat() const;
   std::optional<TimePoint> next_urgent() const;
-  Duration urgent_interval() const;
-  // How many urgent heartbeats must have been sent before the usual silence ends the path.
-  int urgent_needed() const;
+  // Whether more urgent heartbeats must be sent before the usual silence ends the path.
+  bool owes_urgent() const;
   bool is_resting_direct() const { return config_.direct && pace_ == Pace::resting; }
   void send_round(TimePoint now, const ProbeRound& round, Purpose probe, Purpose control,
                   TunnelEffects& out);
@@ -216,7 +219,7 @@ class Path {
   TimePoint silent_from_;     // the same, without the time for which the path then rested
   int unanswered_ = 0;        // heartbeats since that answer
   int urgent_sent_ = 0;       // urgent heartbeats since then, which `unanswered_` does not count
-  TimePoint needed_sent_at_;  // the last one within urgent_needed()
+  TimePoint needed_sent_at_;  // the last one that was owed
   TimePoint up_since_;
   std::optional<TimePoint> heartbeat_at_;
   TimePoint heartbeat_sent_at_;

@@ -99,16 +99,20 @@ TEST_CASE("swift path: overload: behind a long queue, the last heartbeats have t
   CHECK_FALSE(ends.run_until(is_lost, 5s));
 }
 
-TEST_CASE("swift path: overload: a host that stays late gives up a dead path after 10 s") {
-  TwoEnds ends(4);
-  ends.run_for(10s);
-  ends.dialler.tunnel->set_stretch(2);
-  ends.faults.blocked_there = true;
-  const auto is_lost = [&] {
-    return !ends.dialler.tunnel->up();
-  };
-  CHECK_FALSE(ends.run_until(is_lost, 8900ms));
-  CHECK(ends.run_until(is_lost, 1200ms));
+TEST_CASE("swift path: overload: a host that stays late gives up a dead path within 5 s") {
+  for (const auto stall : {0ms, 480ms}) {
+    CAPTURE(stall.count());
+    TwoEnds ends(4);
+    ends.run_for(10s);
+    ends.dialler.tunnel->set_stretch(2);
+    ends.faults.blocked_there = true;
+    const TimePoint end = ends.now + 5s;
+    while (ends.now < end) {
+      ends.now += stall;
+      ends.run_for(20ms);
+    }
+    CHECK_FALSE(ends.dialler.tunnel->up());
+  }
 }
 
 TEST_CASE("swift path: loss: the share of lost heartbeats is told, and none while there are few") {
