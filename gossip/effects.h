@@ -55,6 +55,7 @@ struct LinkReady {
   bool has_udp_address = true;        // false: we reach the peer only through a proxy
   bool proxied = false;               // we dialed through an HTTP proxy
   bool marks_floods = false;          // the peer advertises `flood1`
+  bool looks_up = false;              // the peer advertises `lookup1`
   // It stands in for a link between public addresses, which is better if this one has no UDP.
   bool is_shortcut = false;
   std::optional<Duration> key_renewal{};  // our interval, if both ends advertise `rekey1`

@@ -22,6 +22,7 @@ constexpr std::string_view kConfigParts = "config1";
 constexpr std::string_view kUdp6 = "udp6";
 constexpr std::string_view kPing = "ping1";
 constexpr std::string_view kFloodMarks = "flood1";
+constexpr std::string_view kLooksUp = "lookup1";
 constexpr std::string_view kWatch = "watch1";
 constexpr std::string_view kRenewsKeys = "rekey1";
 constexpr std::string_view kFollowsPort = "port1";
@@ -105,6 +106,7 @@ void read_extensions(std::string_view text, Introduction& intro) {
     intro.udp6 = intro.udp6 || extension == kUdp6;
     intro.ping = intro.ping || extension == kPing;
     intro.flood_marks = intro.flood_marks || extension == kFloodMarks;
+    intro.looks_up = intro.looks_up || extension == kLooksUp;
     intro.watch = intro.watch || extension == kWatch;
     intro.renews_keys = intro.renews_keys || extension == kRenewsKeys;
     intro.follows_port = intro.follows_port || extension == kFollowsPort;
@@ -137,6 +139,7 @@ std::vector<std::string> extensions_of(const Introduction& ours) {
   if (ours.udp6) words.emplace_back(kUdp6);
   if (ours.ping) words.emplace_back(kPing);
   if (ours.flood_marks) words.emplace_back(kFloodMarks);
+  if (ours.looks_up) words.emplace_back(kLooksUp);
   if (ours.watch) words.emplace_back(kWatch);
   if (ours.renews_keys) words.emplace_back(kRenewsKeys);
   if (ours.follows_port) words.emplace_back(kFollowsPort);

@@ -54,6 +54,7 @@ struct Introduction {
   bool udp6 = false;                       // carries frames over IPv6
   bool ping = false;                       // answers ping frames
   bool flood_marks = false;                // reads and writes the flood marks of swift
+  bool looks_up = false;                   // looks up unknown MAC addresses instead of flooding
   bool watch = false;                      // passes suspicions on, and accepts a partial mesh
   bool renews_keys = false;                // of the stream and of sleeve
   bool follows_port = false;               // as a dialer, it uses `port`

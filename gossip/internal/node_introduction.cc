@@ -41,6 +41,7 @@ Introduction Node::introduction(const PeerLink& link) const {
           .udp6 = config_.families.ipv6,
           .ping = config_.answers_ping,
           .flood_marks = std::ranges::find(config_.overlays, "swift") != config_.overlays.end(),
+          .looks_up = config_.pairs,
           .watch = config_.delta_gossip,
           .renews_keys = signing_.active(),
           .follows_port = link.outbound,
@@ -95,6 +96,7 @@ LinkReady Node::link_ready(const PeerLink& link) const {
       .has_udp_address = !is_unresolved(link) && !other_family,
       .proxied = !link.proxy_target.empty(),
       .marks_floods = theirs.flood_marks,
+      .looks_up = theirs.looks_up,
       .is_shortcut = public_address(link) && discovery_.lan().is_near(theirs.name, link.remote.ip)};
   // Overlay traffic goes in the clear only where both ends trust the network between them.
   if (!(link.we_trust && theirs.trusted)) ready.overlay_key = link.stream->key();

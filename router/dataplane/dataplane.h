@@ -184,6 +184,7 @@ class Dataplane {
     std::string failure;    // why the link has no working overlay
     bool queued = false;    // in open_
     bool marks_floods = false;
+    bool looks_up = false;
     bool is_shortcut = false;  // see gossip::LinkReady
     overlay::LogLimiter bad_control;
     std::optional<overlay::FallbackCheck> check;  // while sleeve or tcp stands in for swift

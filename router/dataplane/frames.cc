@@ -95,8 +95,10 @@ void Dataplane::on_frame(TimePoint now, Link& link, const sleeve::Frame& frame, 
   if (frame.destination == config_.name && is_for_daemon(frame.source, frame.bytes)) {
     return hand_over(now, frame.source, frame.bytes, out);
   }
-  const overlay::Forwarding::Names names{
-      .sender = link.peer, .source = frame.source, .destination = frame.destination};
+  const overlay::Forwarding::Names names{.sender = link.peer,
+                                         .source = frame.source,
+                                         .destination = frame.destination,
+                                         .sender_looks_up = link.looks_up};
   if (!forwarding_.admits(names, frame.bytes)) {
     const auto claim = forwarding_.false_claim_in(now, names, frame.bytes);
     if (claim) on_false_claim(now, *claim);

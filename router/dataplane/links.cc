@@ -87,6 +87,7 @@ void Dataplane::on_link_ready(TimePoint now, const gossip::LinkReady& ready, Out
                                           .remote = ready.remote,
                                           .overlays = overlay::OverlaySwitch(std::move(common)),
                                           .marks_floods = ready.marks_floods,
+                                          .looks_up = ready.looks_up,
                                           .is_shortcut = ready.is_shortcut});
   Link& link = *made;
   const auto at =

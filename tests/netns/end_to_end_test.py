@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What hosts in between can read of frames that they pass on: nothing, unless one of the hosts is
 too old to agree on keys. Four hosts in a line, each reaching only its neighbours."""
+import contextlib
 import json
 import os
 import re
@@ -18,6 +19,7 @@ from harness import (check, in_pod, lab, main, netns, ping, pod_address, pods_ta
 CANARY = b"weft-canary-that-no-relay-may-read"
 LINE = ("--topology", "line", "--password", "x")
 SIZE = 1_000_000
+EXPERIMENTAL_TYPE = 0x88b5
 
 
 def relayed(host):
@@ -122,6 +124,50 @@ def by_sleeve():
         check("sleeve: it is encrypted end to end", canaries_in_memory("h2") == 0)
 
 
+def raw_socket(pod):
+    def make():
+        made = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
+        made.bind(("eth0", EXPERIMENTAL_TYPE))
+        return made
+    return netns.inside(state().pod(pod)["netns"], make)
+
+
+def arrives(sender, receiver, destination, source, text):
+    """Sends an Ethernet frame up to ten times, and tells whether the receiver has seen it."""
+    frame = (destination + source + EXPERIMENTAL_TYPE.to_bytes(2, "big") + text).ljust(60, b"\0")
+    receiver.settimeout(0.2)
+    for _ in range(10):
+        sender.send(frame)
+        with contextlib.suppress(TimeoutError):
+            while receiver.recv(2048) != frame:
+                pass
+            return True
+    return False
+
+
+@mock.patch.dict(os.environ, WEFT_LAB_CNI='{"antiSpoofing": false}')
+def moved_address():
+    """A frame that follows a stale entry reaches the hub over a link without flood marks."""
+    moving, silent = bytes.fromhex("020000000a01"), bytes.fromhex("020000000a02")
+    with (running("--hosts", "4", "--topology", "star", "--password", "x",
+                  "--", "--overlays=sleeve"), contextlib.ExitStack() as stack):
+        wait_for("the pods are connected", 20,
+                 lambda: all(pods_talk("p1", pod) for pod in ("p2", "p3", "p4")))
+        hub, sender, new_place, other = (stack.enter_context(raw_socket(f"p{number}"))
+                                         for number in range(1, 5))
+        hub_mac, sender_mac = hub.getsockname()[4], sender.getsockname()[4]
+        check("the sender learns that the address is on the hub",
+              arrives(hub, sender, sender_mac, moving, b"here"))
+        check("only the hub learns that it has moved",
+              arrives(new_place, hub, hub_mac, moving, b"moved"))
+        check("no other host can read a frame for it",
+              not arrives(sender, other, moving, sender_mac, CANARY))
+        check("only the hub learns a second address",
+              arrives(other, hub, hub_mac, silent, b"here"))
+        check("a lookup finds that address behind the hub",
+              arrives(sender, other, silent, sender_mac, b"found"))
+
+
 def no_cipher():
     """Two ends that cannot agree: nothing passes readable, and the status says why."""
     with running("--hosts", "3", *LINE, "--", "--pkt-debug", "--ciphers=aes-256-gcm"):
@@ -194,4 +240,4 @@ def unsigned_record():
                      lambda: pods_talk("p1", "p3"))
 
 
-main(sealed, by_sleeve, no_cipher, older_relay, unsigned_record)
+main(sealed, by_sleeve, moved_address, no_cipher, older_relay, unsigned_record)

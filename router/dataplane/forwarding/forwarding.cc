@@ -32,6 +32,15 @@ bool is_forwardable(ByteView frame) {
          !packet::source_mac(frame).multicast() && !is_test_mac(packet::destination_mac(frame));
 }
 
+bool may_be_flood(const Forwarding::Names& names, ByteView frame) {
+  if (names.mark.present() || packet::destination_mac(frame).multicast()) return true;
+  if (names.marks_floods) return false;
+  if (!names.sender_looks_up || names.source != names.sender) return true;
+  // Of its own unicast frames, such a host floods only those that carry nothing but addresses.
+  return parse_address_claim(frame).kind == AddressClaim::Kind::plain ||
+         loopback_kind(frame) != Loopback::none;
+}
+
 }  // namespace
 
 bool is_special(ByteView frame) {
@@ -85,9 +94,7 @@ Verdict Forwarding::on_received(TimePoint now, const Names& names, ByteView fram
   }
   const auto learning = learn(now, packet::source_mac(frame), names.source);
   // A frame that was sent to us alone goes no further, whatever its address.
-  const bool to_us_alone =
-      names.end_to_end || (private_unicast_ && names.marks_floods && !names.mark.present() &&
-                           !packet::destination_mac(frame).multicast());
+  const bool to_us_alone = names.end_to_end || (private_unicast_ && !may_be_flood(names, frame));
   Verdict verdict{.learnt = is_news(learning),
                   .inject = true,
                   .flood = !to_us_alone && !is_for_us(frame),

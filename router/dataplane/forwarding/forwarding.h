@@ -82,8 +82,9 @@ class Forwarding {
     PeerName source;
     PeerName destination;
     FloodMark mark{};
-    bool end_to_end = false;    // it came under the keys that we share with `source` alone
-    bool marks_floods = false;  // it came by a tunnel in which every flood has a mark
+    bool end_to_end = false;       // it came under the keys that we share with `source` alone
+    bool marks_floods = false;     // it came by a tunnel in which every flood has a mark
+    bool sender_looks_up = false;  // `sender` advertises `lookup1`
   };
   Verdict on_received(TimePoint now, const Names& names, ByteView frame);
   // A flood that a packet worker or the kernel received off its source's tree. True: inject it.

@@ -127,6 +127,14 @@ TEST_CASE("intro: only a peer that advertises flood1 reads flood marks") {
   CHECK(std::get<Introduction>(read_introduction(to_features(ours))).flood_marks);
 }
 
+TEST_CASE("intro: only a peer that advertises lookup1 looks up unknown MAC addresses") {
+  auto ours = host(1);
+  CHECK_FALSE(std::get<Introduction>(read_introduction(to_features(ours))).looks_up);
+  ours.looks_up = true;
+  CHECK(to_features(ours).at("WeftExtensions") == "lookup1");
+  CHECK(std::get<Introduction>(read_introduction(to_features(ours))).looks_up);
+}
+
 TEST_CASE("intro: a dialer names the link that it replaces, or says that it only checks") {
   auto ours = host(1);
   CHECK_FALSE(std::get<Introduction>(read_introduction(to_features(ours))).replaces);

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "router/dataplane/forwarding/forwarding.h"
+#include "router/dataplane/forwarding/lookup_wire.h"
 #include "tests/unit/router/dataplane/frames.h"
 
 namespace weft::overlay {
@@ -53,6 +54,30 @@ TEST_CASE("flood: a frame for our bridge goes no further, even if the bridge has
       host.receive(kParent, test::opaque_frame(MacAddr::of(kSelf), test::mac(4), "private"));
   CHECK(verdict.inject);
   CHECK_FALSE(verdict.goes_on());
+}
+
+TEST_CASE("flood: without marks, a host that looks up addresses floods only its questions") {
+  Receiver host;
+  host.forwarding.keep_unicast_private(true);
+  host.forwarding.routes().assign({{kSelf, {}}, {kParent, kParent}, {kSource, kParent}}, {},
+                                  {{kParent, kParent}, {kSource, kParent}});
+  const auto goes_on = [&](PeerName source, bool looks_up, const Bytes& frame) {
+    const Forwarding::Names names{
+        .sender = kParent, .source = source, .destination = kSelf, .sender_looks_up = looks_up};
+    return host.forwarding.on_received(host.now, names, frame).goes_on();
+  };
+  const Bytes packet = test::sized_ipv4_frame(test::mac(9), test::mac(2), 100);
+  CHECK_FALSE(goes_on(kParent, true, packet));
+  CHECK(goes_on(kParent, false, packet));
+  CHECK(goes_on(kSource, true, packet));
+  CHECK(goes_on(kParent, true, test::sized_ipv4_frame(test::kBroadcast, test::mac(2), 100)));
+  Bytes question;
+  write_loopback_request(packet, 1, question);
+  CHECK(goes_on(kParent, true, question));
+  for (const Bytes& waiting : {packet, test::ipv6_frame(test::mac(9), test::mac(2), 100)}) {
+    REQUIRE(write_neighbor_probe(waiting, 1, question));
+    CHECK(goes_on(kParent, true, question));
+  }
 }
 
 TEST_CASE("flood: reverse path: a new parent's copy of a frame in flight is dropped, once") {
