@@ -327,6 +327,8 @@ class Dataplane {
 
   // frames.cc. `from` is the neighbour that brought the frame; unknown for frames that begin here.
   void on_frame(TimePoint now, Link& link, const sleeve::Frame& frame, Output& out);
+  overlay::Verdict receive(TimePoint now, const overlay::Forwarding::Names& names, ByteView frame,
+                           Output& out);
   void carry_out(TimePoint now, const overlay::Verdict& verdict, ByteView frame, PeerName from,
                  Output& out);
   // Returns an ordinary frame as it is, and one in pieces with its last piece.

@@ -104,15 +104,23 @@ void Dataplane::on_frame(TimePoint now, Link& link, const sleeve::Frame& frame, 
     if (claim) on_false_claim(now, *claim);
     return;
   }
-  const auto verdict = forwarding_.on_received(now, names, frame.bytes);
+  if (!receive(now, names, frame.bytes, out).misdirected) return;
+  // The address's host answers the sender, which corrects its stale entry.
+  receive(now, names, mac_lookups_.question_for(frame.bytes), out);
+}
+
+overlay::Verdict Dataplane::receive(TimePoint now, const overlay::Forwarding::Names& names,
+                                    ByteView frame, Output& out) {
+  const auto verdict = forwarding_.on_received(now, names, frame);
   if (verdict.learnt && swift_) {
-    const MacAddr source = packet::source_mac(frame.bytes);
-    out.learnt.push_back({source, frame.source});
-    if (kernel_) kernel_->learn(source, frame.source, out.stores);
+    const MacAddr source = packet::source_mac(frame);
+    out.learnt.push_back({source, names.source});
+    if (kernel_) kernel_->learn(source, names.source, out.stores);
   }
-  if (config_.traces) trace(overlay::describe(frame.bytes, frame.source, verdict), out);
-  carry_out(now, verdict, frame.bytes, link.peer, out);
+  if (config_.traces) trace(overlay::describe(frame, names.source, verdict), out);
+  carry_out(now, verdict, frame, names.sender, out);
   return_answer(now, out);
+  return verdict;
 }
 
 void Dataplane::trace(const overlay::Decision& decision, Output& out) {

@@ -162,6 +162,8 @@ def moved_address():
               arrives(new_place, hub, hub_mac, moving, b"moved"))
         check("no other host can read a frame for it",
               not arrives(sender, other, moving, sender_mac, CANARY))
+        check("the sender finds its new place",
+              arrives(sender, new_place, moving, sender_mac, b"hi"))
         check("only the hub learns a second address",
               arrives(other, hub, hub_mac, silent, b"here"))
         check("a lookup finds that address behind the hub",

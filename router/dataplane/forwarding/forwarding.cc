@@ -100,6 +100,7 @@ Verdict Forwarding::on_received(TimePoint now, const Names& names, ByteView fram
                   .flood = !to_us_alone && !is_for_us(frame),
                   .report_reply = requests_.reports_reply(now, frame),
                   .source = names.source};
+  verdict.misdirected = to_us_alone && names.sender_looks_up && !is_for_us(frame);
   if (verdict.flood || names.mark.present()) verdict = check_flood(now, names, frame, verdict);
   const bool is_loopback = verdict.drop == Drop::none && loopback_kind(frame) != Loopback::none;
   return is_loopback ? on_loopback(names, frame, verdict) : verdict;

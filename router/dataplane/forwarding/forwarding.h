@@ -37,6 +37,8 @@ struct Verdict {
   bool flood = false;   // (source, each next hop) along the broadcast tree of `source`
   // Its destination is unknown, and other hosts must not read it: it waits in MacLookups.
   bool look_up = false;
+  // A neighbor that makes lookups has sent it to us alone, but its destination is not known here.
+  bool misdirected = false;
   // With flood: it goes to no next hop.
   bool ends_here = false;
   // With inject: a flood that our parent did not bring. A packet worker leaves the injection to the

@@ -40,6 +40,11 @@ class MacLookups {
   template <class Ask>
   void on_deadline(TimePoint now, Ask ask);
   std::optional<TimePoint> next_deadline() const;
+  // A loopback request for the frame's destination. It is valid until the next question.
+  ByteView question_for(ByteView frame) {
+    write_loopback_request(frame, ++serial_, question_);
+    return question_;
+  }
 
  private:
   static constexpr std::size_t kLengthSize = 4;
@@ -90,8 +95,7 @@ void MacLookups::on_deadline(TimePoint now, Ask ask) {
     lookup.asked_at = now;
     lookup.pause = lookup.pause == Duration() ? Duration(kAskEvery) : 2 * lookup.pause;
     const ByteView waiting = first_of(lookup.frames);
-    write_loopback_request(waiting, ++serial_, question_);
-    ask(ByteView(question_), waiting);
+    ask(question_for(waiting), waiting);
     if (write_neighbor_probe(waiting, serial_, question_)) ask(ByteView(question_), waiting);
   }
 }

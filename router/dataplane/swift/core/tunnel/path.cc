@@ -64,7 +64,7 @@ std::optional<TimePoint> Path::lost_at() const {
                                     silent_from_ + 4 * round_trip, sent + round_trip}));
 }
 
-// A direct path has a relay to fall back on, and no frame waits for an idle one.
+// A direct path has a relay to fall back on, and an idle one carries no unicast frames.
 bool Path::owes_urgent() const {
   return pace_ == Pace::busy && !config_.direct && urgent_sent_ < kUrgentNeeded;
 }

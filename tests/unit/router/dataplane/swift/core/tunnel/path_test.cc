@@ -99,7 +99,7 @@ TEST_CASE("swift path: overload: behind a long queue, the last heartbeats have t
   CHECK_FALSE(ends.run_until(is_lost, 5s));
 }
 
-TEST_CASE("swift path: overload: a host that stays late gives up a dead path within 5 s") {
+TEST_CASE("swift path: overload: a slightly late host gives up a dead path within 5 s") {
   for (const auto stall : {0ms, 480ms}) {
     CAPTURE(stall.count());
     TwoEnds ends(4);
