@@ -29,6 +29,10 @@ jobs:
         with:
           fetch-depth: 0 # the version counts commits
       - uses: azure/setup-helm@v4
+      - uses: mamba-org/setup-micromamba@v2 # scripts/toolchain installs GCC 16 with it.
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - name: The tag names this commit's version
         run: test "$GITHUB_REF_NAME" = "v$(scripts/version)"
       - name: Log in

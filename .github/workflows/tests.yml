@@ -28,10 +28,14 @@ jobs:
           restore-keys: |
             tests ${{ inputs.arguments }}
             tests --ci
+      - uses: mamba-org/setup-micromamba@v2 # scripts/toolchain installs GCC 16 with it.
+        with:
+          micromamba-binary-path: ${{ runner.temp }}/micromamba
+          init-shell: none
       - name: Prepare the kernel
         run: |
           sudo modprobe -a br_netfilter tun
-          # The sanitizers of clang 14 crash with more address randomization.
+          # Sanitizers can crash with more address randomization.
           sudo sysctl vm.mmap_rnd_bits=28
           # The tests of the demo without root need user namespaces.
           sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
@@ -47,6 +51,7 @@ jobs:
           docker run --rm --init --privileged --env CI=true --workdir /weft \
             --volume "$PWD:/weft" --volume "$RUNNER_TEMP/cache:/root/.cache" \
             --volume /var/cache/weft-roots --volume /tmp --volume /lib/modules:/lib/modules:ro \
+            --volume "$RUNNER_TEMP/micromamba:/usr/local/bin/micromamba:ro" \
             debian:12 sh -ec 'chmod 1777 /tmp; exec scripts/test "$@"' sh "${arguments[@]}"
       - name: Return the files to the runner's user
         if: always()

@@ -13,6 +13,7 @@ RELEASES = {"libipsec-mb2": 13}  # of the packages that are not from Debian 12
 # SPDXID. It has no primaryPackagePurpose: SPDX 2.3's text and schema spell that value differently.
 SYSTEM = {"SPDXID": "SPDXRef-OperatingSystem-debian", "name": "debian", "versionInfo": "12",
           "downloadLocation": "NOASSERTION", "filesAnalyzed": False}
+GCC_RUNTIME, GCC_LICENSE = "gcc-runtime", "GPL-3.0-or-later WITH GCC-exception-3.1"
 
 
 def installed(names):
@@ -71,20 +72,25 @@ def _entry(package, shipped=True):
     return out
 
 
-def document(name, version, contained, inside, built_with, created):
+def document(name, version, contained, inside, built_with, gcc, created):
     """`contained`, `inside` (whose static libraries are in our programs) and `built_with`: packages
-    as above. `created`: seconds since 1970."""
+    as above. `gcc`: the version of its libraries in our programs. `created`: seconds since 1970.
+    """
     ours = {"SPDXID": "SPDXRef-weft", "name": name, "versionInfo": version,
             "supplier": "NOASSERTION", "downloadLocation": "NOASSERTION", "filesAnalyzed": False,
             "licenseConcluded": "Apache-2.0", "licenseDeclared": "Apache-2.0",
             "copyrightText": "NOASSERTION", "primaryPackagePurpose": "CONTAINER"}
+    runtime = {**ours, "SPDXID": f"SPDXRef-{GCC_RUNTIME}", "name": GCC_RUNTIME, "versionInfo": gcc,
+               "licenseConcluded": GCC_LICENSE, "licenseDeclared": GCC_LICENSE,
+               "primaryPackagePurpose": "LIBRARY"}
     known = {_reference(p) for p in contained + inside}
     built_with = [p for p in built_with if _reference(p) not in known]
-    entries = [ours, SYSTEM, *map(_entry, contained + inside),
+    entries = [ours, SYSTEM, runtime, *map(_entry, contained + inside),
                *(_entry(p, shipped=False) for p in built_with)]
     digest = hashlib.sha256(repr(entries).encode()).hexdigest()
     links = [("SPDXRef-DOCUMENT", "DESCRIBES", "SPDXRef-weft"),
-             ("SPDXRef-weft", "DEPENDS_ON", SYSTEM["SPDXID"])]
+             ("SPDXRef-weft", "DEPENDS_ON", SYSTEM["SPDXID"]),
+             ("SPDXRef-weft", "STATIC_LINK", runtime["SPDXID"])]
     links += [("SPDXRef-weft", "CONTAINS", _reference(p)) for p in contained]
     links += [(SYSTEM["SPDXID"], "CONTAINS", _reference(p)) for p in contained]
     links += [("SPDXRef-weft", "STATIC_LINK", _reference(p)) for p in inside]

@@ -21,7 +21,7 @@ LOCKED = ("bash", "-ec", '. scripts/build-lock; . scripts/compiler-cache; "$@"',
 @dataclasses.dataclass(frozen=True)
 class Config:
     name: str
-    compiler: str
+    compiler: str  # as scripts/toolchain names it
     options: tuple
 
     @property
@@ -34,17 +34,17 @@ RELEASE = Config("release", "", ())
 ASAN = Config("asan", "", ())
 # scripts/build defines the compiler and options of these two, and selects them by these arguments.
 BY_SCRIPT = {RELEASE: (), ASAN: ("--debug",)}
-FUZZ = Config("fuzz", "clang++-14",
+FUZZ = Config("fuzz", "clang",
               (*SANITIZED, "-Doptimization=1", "-Db_sanitize=address,undefined",
                "-Db_lundef=false", "-Dfuzz=true", MOLD))
 # The release build with the unit tests.
-GCC_RELEASE = Config("gcc-release", "g++", ("-Doptimize_tests=true",))
+GCC_RELEASE = Config("gcc-release", "gcc", ("-Doptimize_tests=true",))
 # Meson's defaults: the tests' own code is at -O0. The compiler cache has the product from RELEASE.
-QUICK = Config("quick", "g++", ())
+QUICK = Config("quick", "gcc", ())
 # Only set up, for clang-tidy.
-TIDY = Config("lint", "clang++-14", (*SANITIZED, "-Dbench=true"))
-BENCH = Config("bench", "g++", ("-Dbench=true",))
-TSAN = Config("tsan", "clang++-14", (*SANITIZED, "-Db_sanitize=thread", "-Db_lundef=false", MOLD))
+TIDY = Config("lint", "clang", (*SANITIZED, "-Dbench=true"))
+BENCH = Config("bench", "gcc", ("-Dbench=true",))
+TSAN = Config("tsan", "clang", (*SANITIZED, "-Db_sanitize=thread", "-Db_lundef=false", MOLD))
 
 
 class BuildFailed(Exception):

@@ -115,7 +115,9 @@ def _provide(commit: str, name: str, script: str, *arguments: str) -> str:
         os.makedirs(directory, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=CACHE) as clone:
             _clone(commit, clone)
-            builds.run([f"{clone}/{script}", *arguments])
+            # These releases were built with Debian's own compiler, and package its C++ library.
+            env = dict(os.environ, PATH=f"/usr/bin:{os.environ['PATH']}")
+            builds.run([f"{clone}/{script}", *arguments], env)
             if not os.path.isdir(f"{directory}/{name}"):  # another checkout may have been faster
                 shutil.move(f"{clone}/build/{name}", directory)
     return directory and f"{directory}/{name}"

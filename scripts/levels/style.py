@@ -16,7 +16,7 @@ LINE_COLUMNS_MAX = 100
 FORMATTED_AT_ONCE = 40  # files
 # A check is skipped without its tools. Other versions of clang give other results.
 TOOLS = {"format": ["clang-format-14"], "bytecode": ["clang-14"],
-         "clang-tidy": ["clang-tidy-14", "clang++-14"], "shellcheck": ["shellcheck"],
+         "clang-tidy": ["clang-tidy-22", "clang++-22"], "shellcheck": ["shellcheck"],
          "flake8": ["flake8"], "mypy": ["mypy"]}
 CODE = (".h", ".cc", ".c", ".py")
 # Web pages are small, and their text is never taken for HTML: a peer chooses its name.

@@ -91,7 +91,8 @@ def _units() -> dict[str, Unit]:
     for entry in json.loads(_read(f"{builds.TIDY.folder}/compile_commands.json")):
         flags = [word.replace("-I", f"-I{entry['directory']}/") if re.match("-I[^/]", word)
                  else word for word in shlex.split(entry["command"])
-                 if word.startswith(("-I", "-isystem", "-D", "-std", "-fno-access-control"))]
+                 if word.startswith(("-I", "-isystem", "-D", "-std", "-fno-access-control",
+                                     "--gcc-install-dir"))]
         files = [os.path.join(entry["directory"], entry["file"])]
         if "-unity" in entry["file"]:
             files = re.findall(r"#include<(.*)>", _read(files[0]))
@@ -121,7 +122,7 @@ def check_group(flags: Sequence[str], texts: Mapping[str, str],
         group = "tests/group.cc" if all(map(_is_test, texts)) else "group.cc"
         with open(f"{directory}/{group}", "w", encoding="utf-8") as file:
             file.writelines(line + "\n" for _, _, line in lines)
-        done = subprocess.run(["clang-tidy-14", "--quiet", file.name, "--", *flags],
+        done = subprocess.run(["clang-tidy-22", "--quiet", file.name, "--", *flags],
                               capture_output=True, text=True)
     matches = FINDING.findall(done.stdout)
     if done.returncode != 0 and (done.returncode != 1 or not matches):

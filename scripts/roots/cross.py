@@ -41,11 +41,8 @@ def _sources(release: str) -> str:
 
 
 def environment(arch: str) -> dict[str, str]:
-    tools = f"{GNU[arch]}-linux-gnu"
-    # Of Debian's two C libraries for it the compiler prefers the one that gets no fixes.
-    compiler = f"{tools}-g++ -B/usr/lib/{tools}"
-    return {"WEFT_ARCH": arch, "WEFT_RUN": f"qemu-{GNU[arch]}-static", "CXX": compiler,
-            "STRIP": f"{tools}-strip"}
+    return {"WEFT_ARCH": arch, "WEFT_RUN": f"qemu-{GNU[arch]}-static",
+            "CXX": inside.provide_toolchain(arch), "STRIP": f"{GNU[arch]}-linux-gnu-strip"}
 
 
 def root(arch: str) -> str:
@@ -74,7 +71,12 @@ def main() -> int:
         print("cross: cannot mount the build environment. Run this with sudo, on a host or in a "
               "privileged container.", file=sys.stderr)
         return 1
-    with roots.layer(root(arch), proc=False) as top:
+    try:
+        base = root(arch)
+    except RuntimeError as why:
+        print(f"cross: {why}", file=sys.stderr)
+        return 1
+    with roots.layer(base, proc=False) as top:
         variables = {name: os.environ[name] for name in HANDED_ON if name in os.environ}
         argv, variables = inside.command(top, inside.release_here(), argv, TREE, {TREE: TREE},
                                          {**environment(arch), **variables})

@@ -16,6 +16,8 @@ SCRIPTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 ENVIRONMENT = {"HOME": "/root", "LANG": "C.UTF-8", "TERM": "dumb", "DPKG_FORCE": "unsafe-io",
                "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
 KEPT_DAYS = 7
+TOOLCHAINS = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"),
+                          "weft-toolchain")
 # In namespaces of its own: $1 the root, $2 the directory to run in, then pairs of a directory and
 # where it is mounted, then -- and the command.
 ENTER = r"""
@@ -54,6 +56,15 @@ def _ccache(setting: str) -> str:
                           text=True).stdout.strip()
 
 
+def provide_toolchain(name: str) -> str:
+    """Installs one of scripts/toolchain for all roots, which have no micromamba. Returns its
+    command there."""
+    done = subprocess.run([f"{SCRIPTS}/toolchain", name], capture_output=True, text=True)
+    if done.returncode != 0:
+        raise RuntimeError(done.stderr.strip())
+    return done.stdout.strip().replace(TOOLCHAINS, "/root/.cache/weft-toolchain")
+
+
 def command(root: str, release: str, argv: Iterable[str], directory: str = "/root",
             binds: Mapping[str, str] | None = None,
             environment: Mapping[str, str] | None = None) -> tuple[list[str], dict[str, str]]:
@@ -65,7 +76,8 @@ def command(root: str, release: str, argv: Iterable[str], directory: str = "/roo
         cache = _ccache("cache_dir")
         variables["CCACHE_MAXSIZE"] = _ccache("max_size")  # or what is over 5 GB would go
     mounted = {f"{roots.CACHE}/archives-{release}": "/var/cache/apt/archives",
-               cache: "/root/.cache/ccache", **(binds or {})}
+               cache: "/root/.cache/ccache", TOOLCHAINS: "/root/.cache/weft-toolchain",
+               **(binds or {})}
     for path in mounted:
         os.makedirs(path, exist_ok=True)
     pairs = [path for pair in mounted.items() for path in pair]

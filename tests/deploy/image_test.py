@@ -87,7 +87,7 @@ class Image(unittest.TestCase):
         self.assertLessEqual({"libc6", "libsodium23", "iptables", "ipset"}, contained)
         inside = {ids[link["relatedSpdxElement"]] for link in links
                   if link["relationshipType"] == "STATIC_LINK"}
-        self.assertLessEqual({"libc6-dev", "libnl-3-dev",
+        self.assertLessEqual({"libc6-dev", "libnl-3-dev", "gcc-runtime",
                               "golang-github-containernetworking-plugins-dev"}, inside)
         for name in inside:
             self.assertTrue(os.path.exists(f"{ROOTFS}/usr/share/doc/{name}/copyright"), name)

@@ -55,6 +55,11 @@ class Programs(unittest.TestCase):
         for name in ("weaver", "weave", "weave-kube", "weave-npc"):
             self.assertNotRegex(output("ldd", f"{BIN}/{name}"), "nftables|jansson|gmp|libnl")
 
+    def test_they_need_nothing_of_the_compiler_at_run_time(self):
+        for name in ("weaver", "weave", "weave-kube", "weave-npc"):
+            self.assertNotRegex(output("readelf", "-dW", f"{BIN}/{name}"),
+                                r"libstdc\+\+|libgcc_s|RPATH|RUNPATH")
+
 
 class ManPages(unittest.TestCase):
     @classmethod

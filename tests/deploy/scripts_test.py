@@ -74,6 +74,38 @@ class Help(CopyOfScripts):
         self.assert_helps("scripts/test", "--help")
 
 
+class Toolchain(CopyOfScripts):
+    """On a machine whose g++ is GCC 12."""
+
+    def setUp(self):
+        super().setUp()
+        for name in ("bash", "dirname", "readlink", "mkdir", "flock", "rm", "touch"):
+            os.symlink(shutil.which(name), f"{self.tools}/{name}")
+        write_script(f"{self.tools}/g++", "echo 12")
+
+    def select(self):
+        return subprocess.run(["scripts/toolchain", "gcc"], cwd=self.tree, capture_output=True,
+                              env={"PATH": self.tools, "HOME": self.tree}, text=True, timeout=600)
+
+    def test_the_error_says_how_to_get_a_newer_compiler(self):
+        done = self.select()
+        self.assertEqual((done.returncode, done.stdout), (1, ""))
+        self.assertRegex(done.stderr, "needs GCC 16.*micromamba")
+
+    def test_an_installed_gcc_16_is_found(self):
+        write_script(f"{self.tools}/g++-16", "echo 16")
+        self.assertEqual(self.select().stdout, f"{self.tools}/g++-16\n")
+
+    def test_a_failed_download_is_repeated_and_a_complete_one_is_kept(self):
+        prefix = f"{self.tree}/.cache/weft-toolchain/gcc"
+        write_script(f"{self.tools}/micromamba", f"mkdir {prefix}; exit 1")
+        self.assertEqual(self.select().returncode, 1)
+        write_script(f"{self.tools}/micromamba", f"mkdir {prefix}")
+        self.assertIn(f"{prefix}/bin/", self.select().stdout)
+        os.remove(f"{self.tools}/micromamba")
+        self.assertIn(f"{prefix}/bin/", self.select().stdout)
+
+
 class BuildLock(CopyOfScripts):
     """The fake ninja prints its directory, and then runs until its input is closed."""
 

@@ -34,7 +34,7 @@ class Sources(unittest.TestCase):
         self.assertEqual(self.sources_for("unused.h", "unused.cc"), ([], ["unused.cc", "unused.h"]))
 
 
-@unittest.skipUnless(shutil.which("clang-tidy-14"), "needs clang-tidy-14")
+@unittest.skipUnless(shutil.which("clang-tidy-22"), "needs clang-tidy-22")
 class Groups(unittest.TestCase):
     def places(self, texts):
         return [":".join(finding.split(":")[:2])

@@ -51,10 +51,11 @@ class Bare:
 
 @contextlib.contextmanager
 def bare(release, group=None):
-    """With git, which it was cloned by. If a group of scripts/install-deps is named, that has
-    been run."""
+    """With git, which it was cloned by, and GCC 16 in the cache of scripts/toolchain. If a group of
+    scripts/install-deps is named, that has been run."""
     try:
         base = roots.debian(release, ["git", "ca-certificates"])
+        inside.provide_toolchain("cached")
     except RuntimeError as why:
         raise unittest.SkipTest(f"no bare Debian here: {why}") from why
     if group:

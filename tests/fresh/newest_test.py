@@ -43,7 +43,7 @@ class Toolchain(way_in_test.Debian13):
         with bare(self.release) as host:
             host.sh("scripts/install-deps build test")
             # This is the directory of a plain scripts/test, so they share the compiler cache.
-            host.sh("bash -ec '. scripts/compiler-cache; set_up_build g++ build/quick;"
+            host.sh("bash -ec '. scripts/compiler-cache; set_up_build gcc build/quick;"
                     f"ninja -C build/quick -j {builds.JOBS}'")
             said = host.sh(f"meson test -C build/quick -j {builds.JOBS} --print-errorlogs "
                            f"-t {programs.TIMEOUT_FACTOR} --suite unit --suite netns")
