@@ -40,7 +40,7 @@ Introduction Node::introduction(const PeerLink& link) const {
           .config_parts = channels_.reconciles(Channel::config),
           .udp6 = config_.families.ipv6,
           .ping = config_.answers_ping,
-          .flood_marks = std::ranges::find(config_.overlays, "swift") != config_.overlays.end(),
+          .flood_marks = std::ranges::contains(config_.overlays, "swift"),
           .looks_up = config_.pairs,
           .watch = config_.delta_gossip,
           .renews_keys = signing_.active(),

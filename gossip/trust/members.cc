@@ -35,10 +35,6 @@ constexpr std::size_t kRetiredMax = 8;
 // Versions and numbers grow by one. A member that says more wants nobody to be able to follow.
 constexpr std::uint64_t kNumberBelieved = std::uint64_t{1} << 62;
 
-bool contains(const std::vector<SecretDigest>& all, const SecretDigest& one) {
-  return std::ranges::find(all, one) != all.end();
-}
-
 bool same_content(const Statement& a, const Statement& b) {
   return a.key == b.key && a.secret == b.secret && a.older == b.older;
 }
@@ -314,7 +310,7 @@ bool Members::undoes(const MembershipDocument& offered) const {
   if (!has_signed_document()) return false;
   const bool counts_again = std::ranges::any_of(offered.secrets, [this](const auto& secret) {
     const auto digest = digest_of(secret);
-    return past_.has_seen(digest) && !contains(secrets_, digest);
+    return past_.has_seen(digest) && !std::ranges::contains(secrets_, digest);
   });
   return counts_again || !may_follow(document_, offered);
 }

@@ -15,12 +15,8 @@ using Source = KnownPod::Source;
 constexpr std::chrono::minutes kPendingTime{10};
 constexpr std::size_t kPendingMax = 65'536;
 
-bool contains(const std::vector<IpAddr>& all, const IpAddr& address) {
-  return std::find(all.begin(), all.end(), address) != all.end();
-}
-
 void take_out(std::vector<IpAddr>& from, const std::vector<IpAddr>& what) {
-  std::erase_if(from, [&](const IpAddr& address) { return contains(what, address); });
+  std::erase_if(from, [&](const IpAddr& address) { return std::ranges::contains(what, address); });
 }
 
 // Whether the API server names all that was announced. Weaver writes each number in both families,
@@ -28,7 +24,8 @@ void take_out(std::vector<IpAddr>& from, const std::vector<IpAddr>& what) {
 bool is_told(const std::vector<IpAddr>& announced, const std::vector<IpAddr>& named) {
   return std::all_of(announced.begin(), announced.end(), [&](const IpAddr& address) {
     return std::any_of(named.begin(), named.end(), [&](const IpAddr& other) {
-      return other.last_32_bits() == address.last_32_bits() && contains(announced, other);
+      return other.last_32_bits() == address.last_32_bits() &&
+             std::ranges::contains(announced, other);
     });
   });
 }
@@ -131,8 +128,9 @@ void NodePolicy::State::put_pod(TimePoint now, Pod pod) {
   if (known != nullptr && !same && lives_here(*known)) {
     if (next.pod.created < known->pod.created) return;  // late news of the one before it
     // The object of a static pod is recreated while the pod runs on.
-    same = std::any_of(next.pod.addresses.begin(), next.pod.addresses.end(),
-                       [&](const IpAddr& address) { return contains(known->claims(), address); });
+    same = std::any_of(
+        next.pod.addresses.begin(), next.pod.addresses.end(),
+        [&](const IpAddr& address) { return std::ranges::contains(known->claims(), address); });
     if (!same) {
       set_aside(now, key);
       known = nullptr;
@@ -302,8 +300,9 @@ void NodePolicy::on_announced(TimePoint now, const Announcement& announcement) {
   std::erase_if(s.pending, [&](const auto& entry) {
     const std::vector<IpAddr>& theirs = entry.second.announcement.addresses;
     return entry.first == key || entry.second.heard + kPendingTime < now ||
-           std::any_of(theirs.begin(), theirs.end(),
-                       [&](const IpAddr& address) { return contains(said.addresses, address); });
+           std::any_of(theirs.begin(), theirs.end(), [&](const IpAddr& address) {
+             return std::ranges::contains(said.addresses, address);
+           });
   });
   const KnownPod* known = s.cluster.find(key);
   if (known == nullptr || !same_pod(said.pod, known->pod)) {

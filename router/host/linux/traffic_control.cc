@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/host/linux/traffic_control.h"
 
+#include <bit>
+
 #include <linux/if_ether.h>
 #include <linux/pkt_cls.h>
 #include <linux/pkt_sched.h>
@@ -23,7 +25,7 @@ std::uint32_t parent_of(Hook hook) {
 
 // Priority in the high half, protocol in network order in the low one.
 std::uint32_t filter_info() {
-  return TC_H_MAKE(kPriority << 16, std::uint32_t{__builtin_bswap16(ETH_P_ALL)});
+  return TC_H_MAKE(kPriority << 16, std::uint32_t{std::byteswap(std::uint16_t{ETH_P_ALL})});
 }
 
 Result<> ensure_clsact(Netlink& nl, IfIndex link) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 
 #include "router/host/linux/bridge_plumbing.h"
 #include "router/host/linux/internal/find_optional.h"
@@ -34,7 +35,7 @@ Result<> create(Netlink& nl, const VxlanSpec& spec) {
         request.text(IFLA_INFO_KIND, kVxlanKind).nest(IFLA_INFO_DATA, [&] {
           request.u8(IFLA_VXLAN_COLLECT_METADATA, 1)
               .u8(IFLA_VXLAN_LEARNING, 0)
-              .u16(IFLA_VXLAN_PORT, __builtin_bswap16(spec.port))
+              .u16(IFLA_VXLAN_PORT, std::byteswap(spec.port))
               .bytes(IFLA_VXLAN_PORT_RANGE, sources);
         });
       });

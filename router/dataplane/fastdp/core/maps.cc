@@ -2,6 +2,7 @@
 #include "router/dataplane/fastdp/core/maps.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "router/dataplane/fastdp/programs/layout.h"
@@ -256,7 +257,7 @@ void Maps::settle_near(bool only_add, std::vector<Store>& out) {
   for (const auto& [peer, n] : neighbours_) {
     near.insert(n.remote.value);
     // In network order, as in the heartbeat.
-    if (n.id) wants[n.id->value()] = __builtin_bswap64(n.conn_uid);
+    if (n.id) wants[n.id->value()] = std::byteswap(n.conn_uid);
   }
   for (const std::uint16_t id : awaited_)
     near.insert(weft_link_remote(links_[id]));

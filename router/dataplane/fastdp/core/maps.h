@@ -4,6 +4,7 @@
 // store, in an order that is consistent at every moment.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -44,10 +45,10 @@ struct Store {
 
 // A MAC address as its bytes in a frame, read as a little-endian number.
 constexpr std::uint64_t mac_key(MacAddr mac) {
-  return __builtin_bswap64(mac.value << 16);
+  return std::byteswap(mac.value << 16);
 }
 constexpr MacAddr mac_of(std::uint64_t key) {
-  return {__builtin_bswap64(key) >> 16};
+  return {std::byteswap(key) >> 16};
 }
 
 class Maps {

@@ -74,9 +74,8 @@ TEST_CASE("cli launch: a running weaver's relative paths count from where it was
   std::ofstream(folder + "/w.conf") << "db-prefix = state/w\n";
   PlanBench bench;
   bench.variables["WEFT_RUN_DIR"] = folder;
-  for (const auto& [argument, prefix] :
+  for (const auto& [flag, prefix] :
        {std::pair("--db-prefix=w", "/w"), std::pair("--config=w.conf", "/state/w")}) {
-    const std::string flag = argument;  // clang 14 captures no structured binding
     CAPTURE(flag);
     const NamedWeaver weaver(folder, flag);
     std::ofstream(folder + "/weaver.pid") << weaver.pid() << "\n";

@@ -3,6 +3,7 @@
 // per datagram. Callers have checked the length.
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -63,32 +64,32 @@ inline std::uint8_t u8(const Byte* at) {
 inline std::uint16_t u16(const Byte* at) {
   std::uint16_t v = 0;
   std::memcpy(&v, at, sizeof v);
-  return __builtin_bswap16(v);
+  return std::byteswap(v);
 }
 inline std::uint32_t u32(const Byte* at) {
   std::uint32_t v = 0;
   std::memcpy(&v, at, sizeof v);
-  return __builtin_bswap32(v);
+  return std::byteswap(v);
 }
 inline std::uint64_t u64(const Byte* at) {
   std::uint64_t v = 0;
   std::memcpy(&v, at, sizeof v);
-  return __builtin_bswap64(v);
+  return std::byteswap(v);
 }
 inline std::uint64_t u48(const Byte* at) {
   return std::uint64_t{u16(at)} << 32 | u32(at + 2);
 }
 
 inline void put_u16(Byte* at, std::uint16_t v) {
-  v = __builtin_bswap16(v);
+  v = std::byteswap(v);
   std::memcpy(at, &v, sizeof v);
 }
 inline void put_u32(Byte* at, std::uint32_t v) {
-  v = __builtin_bswap32(v);
+  v = std::byteswap(v);
   std::memcpy(at, &v, sizeof v);
 }
 inline void put_u64(Byte* at, std::uint64_t v) {
-  v = __builtin_bswap64(v);
+  v = std::byteswap(v);
   std::memcpy(at, &v, sizeof v);
 }
 inline void put_u48(Byte* at, std::uint64_t v) {
