@@ -31,7 +31,7 @@ Result<std::string, Failure> read_rules_file(const std::string& path) {
   if (!bytes) return Failure{path + " " + to_string(bytes.error())};
   const auto text = config::decode_text(*bytes);
   if (!text) return Failure{path + ": " + to_string(text.error())};
-  if (text->find('\0') != std::string::npos) {
+  if (text->contains('\0')) {
     return Failure{path + " is not text, or is UTF-16 without a byte-order mark; save it as UTF-8"};
   }
   return rules::normalized(*text);

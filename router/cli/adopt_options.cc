@@ -22,8 +22,7 @@ Result<void, Failure> check_adopted(const Adopted& options) {
   static const std::set<std::string_view> kShared{
       "dns-domain", "ipalloc-default-subnet", "ipalloc-families", kRangeOption, "ipalloc-range6"};
   for (const auto& [name, value] : options) {
-    if (name == "nickname" && printable(value) == value && value.find('"') == std::string::npos)
-      continue;
+    if (name == "nickname" && printable(value) == value && !value.contains('"')) continue;
     if (name == "api-access" ? value == "root" : kShared.contains(name) && is_plain_word(value))
       continue;
     return Failure{"weaver offers a setting that a mesh cannot pass on: " + printable(name) +

@@ -61,7 +61,7 @@ Result<void, Failure> give_addresses_away(const Context& context, const Departur
     std::this_thread::sleep_for(kLastReportTime);
     return {};
   }
-  const Failure failure = answer.error();
+  Failure failure = answer.error();
   // Then `weave rmpeer` would take the other host's addresses, so it is not recommended.
   const bool is_shared = failure.status == kNameIsShared;
   if (host.force) {

@@ -124,7 +124,8 @@ Result<void, Failure> enter_with_token(const Context& context, const Joining& jo
   if (peer.empty()) {
     context.err << "weave: waiting up to 10 minutes for a member to dial this host. If its address "
                    "is new, run on a member: weave connect ADDRESS"
-                << std::endl;
+                << '\n'
+                << std::flush;
   }
   int refusals = 0;  // another member may be admitting it at the same time
   const SecretProgress progress =
@@ -336,7 +337,8 @@ ExitCode join_mesh(const Context& context, const JoinOptions& options) {
   const SecretProgress progress = await_connections(client);
   if (progress.established != 0) {
     context.out << "joined: " << progress.hosts << " hosts, " << progress.connections
-                << (progress.connections == 1 ? " connection" : " connections") << std::endl;
+                << (progress.connections == 1 ? " connection" : " connections") << '\n'
+                << std::flush;
   }
   // Whoever runs weaver in another way starts it at boot in that way, too.
   if (!running || running->under_systemd) start_at_boot(context, "weave launch");

@@ -136,7 +136,7 @@ Result<std::vector<PodTarget>, Failure> find_by_alias(const Context& context,
                                                       const std::string& name,
                                                       const Failure& unknown,
                                                       Duration engine_timeout) {
-  if (name.empty() || name.find('/') != std::string::npos) return unknown;
+  if (name.empty() || name.contains('/')) return unknown;
   const Lookup known = look_up_name(context, name);
   std::vector<PodTarget> out;
   for (const Match& match : known.matches) {

@@ -97,7 +97,8 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
   auto open = client.invite(secret, std::chrono::seconds(seconds));
   if (!open) return context.fail(open.error());
   context.out << "weave join " << (is_named_host(with_local_weaver(context)) ? "--named " : "")
-              << secret << "@" << address << std::endl;
+              << secret << "@" << address << '\n'
+              << std::flush;
   context.err << "Run this on the new host, as root, within " << seconds
               << " seconds. It works once. Waiting; press Ctrl-C to cancel the invitation.\n";
   if (options.address.empty()) context.err << private_address_hint(address);

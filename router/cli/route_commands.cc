@@ -167,7 +167,7 @@ Result<void, Failure> confirm_hosts(const Context& context, const RouteOptions& 
     warn_if_ephemeral(context, state, host->name);
     for (const auto& [name, other] : state.directory.hosts()) {
       if (name == host->name || other.label() != trim(word) ||
-          state.document.text.find(name.text()) == std::string::npos) {
+          !state.document.text.contains(name.text())) {
         continue;
       }
       if (auto done = confirm(context, {host->label, name, host->name}); !done) return done;
@@ -217,8 +217,7 @@ Result<RouteLine, Failure> expand_last_route(const Context& context, const Confi
 Result<void, Failure> check_tagged_exits(const Context& context, RouteLines lines) {
   const RouteLine added = lines.back();
   lines.pop_back();
-  if (added.prefix || routes::write_route_list(lines).find(kTagPrefix) == std::string::npos)
-    return {};
+  if (added.prefix || !routes::write_route_list(lines).contains(kTagPrefix)) return {};
   const auto roster = read_roster(context);
   if (!roster) return roster.error();
   routes::expand_tags(lines, trust::hosts_by_tag(roster->hosts));

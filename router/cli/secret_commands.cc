@@ -34,6 +34,7 @@ struct SecretOptions {
 // "wv7 here, 1 at h2"; empty: nobody.
 std::string users_of_older(const SecretProgress& progress) {
   std::vector<std::string> out;
+  out.reserve(progress.need_older.size());
   for (const NamedHost& peer : progress.need_older)
     out.push_back(peer.label + " here");
   for (const NamedHost& host : progress.need_older_elsewhere)
@@ -172,7 +173,7 @@ ExitCode change_secret(const Context& context, const SecretOptions& options) {
   if (after) changed = signer.check_not_undone(*after);
   if (changed && !signer.accepts(secret)) changed = Failure{std::string(kOvertaken)};
   if (!changed) return context.fail(changed.error().text + ". The new password was discarded");
-  context.out << secret << std::endl;
+  context.out << secret << '\n' << std::flush;
   if (after) print_spread(context, *after);
   context.err << (known_to_revoked ? "Earlier passwords are no longer accepted: " +
                                          labels_of(before->revoked_members) +

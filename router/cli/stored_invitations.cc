@@ -175,7 +175,7 @@ ExitCode store_invitation(const Context& context, const InviteOptions& options,
   const std::string line = trust::token_text(token) + (address.empty() ? "" : "@" + address);
   const nlohmann::ordered_json json{
       {"ID", id_text(made.stored)}, {"Token", line}, {"Expires", utc_text(token.expires)}};
-  context.out << (context.json ? dump_json(json, 4) : line) << std::endl;
+  context.out << (context.json ? dump_json(json, 4) : line) << '\n' << std::flush;
   context.err << "The invitation " << id_text(made.stored) << " is valid until "
               << utc_text(token.expires) << ". Keep its token secret; it is not shown again.\n";
   print_invitation_advice(context, options, *progress, *state);

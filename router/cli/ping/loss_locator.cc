@@ -75,8 +75,8 @@ class Locator {
       const auto evidence = gather();
       if (!evidence) return evidence.error();
       if (!*evidence) continue;
-      const LocatedLoss loss{judge(**evidence), probe_, flow_.client(),
-                             (*evidence)->near.request.packet.destination};
+      LocatedLoss loss{judge(**evidence), probe_, flow_.client(),
+                       (*evidence)->near.request.packet.destination};
       last = "; in the last one, " + loss.finding.problem;
       if (!loss.finding.tentative || ++repeats[loss.finding.problem] == kRepeatsNeeded) return loss;
     }

@@ -33,7 +33,7 @@ class NameStep {
     const std::string& name = test_.target.name;
     if (const auto address = IpAddr::parse(name)) return {*address};
     result_.step = "name";
-    if (name.find('/') != std::string::npos) {
+    if (name.contains('/')) {
       const auto pod = find_pod(test_.context, name);
       if (pod) return found(pod->addresses, "the cluster");
       result_.error = pod.error();

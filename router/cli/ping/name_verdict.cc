@@ -46,7 +46,7 @@ bool server_answers(const PathTest& test, const IpAddr& client, const IpAddr& se
 std::string why_host_cannot_resolve(const PathTest& test, const Lookup& known,
                                     const std::optional<Resolver>& mesh) {
   const std::string& name = test.target.name;
-  if (!known.matches.front().is_host() && name.find('.') == std::string::npos) {
+  if (!known.matches.front().is_host() && !name.contains('.')) {
     return known.text() + ", but a host resolves only the full names of containers" +
            (mesh && !mesh->search.domains.empty()
                 ? "; use " + name + "." + mesh->search.domains.front()

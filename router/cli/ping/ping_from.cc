@@ -26,7 +26,8 @@ void print_step(const Context& context, const std::string& step, const char* sta
                 const std::string& text) {
   if (context.json) return;
   context.out << std::left << std::setw(10) << step << std::setw(8) << state << printable(text)
-              << std::endl;
+              << '\n'
+              << std::flush;
 }
 
 // Cuts the warnings off the end of a step's text, where they are easy to miss.

@@ -117,7 +117,7 @@ Resolver parse_resolver(const std::string& text) {
     }
   }
   // The effect of these depends on the container's C library, which is not known.
-  if (text.find('\r') != std::string::npos)
+  if (text.contains('\r'))
     out.notes += "; warning: its resolv.conf has carriage returns, and glibc misreads such lines";
   if (std::ranges::count(out.search.options, "use-vc") != 0)
     out.notes += "; warning: this test used UDP, but use-vc in its resolv.conf makes glibc use TCP";

@@ -144,7 +144,7 @@ Result<std::optional<std::string>> probe_dns(const DnsProbe& probe) {
 
 void warn_if_ufw_lacks_port(const Context& context) {
   const std::string port = WeaverOptions::usual(context).value("--port").value_or("6783");
-  if (!ufw_runs() || text_of_file("/etc/ufw/user.rules").find(port) != std::string::npos) return;
+  if (!ufw_runs() || text_of_file("/etc/ufw/user.rules").contains(port)) return;
   context.err << "weave: ufw has no rule for the mesh's port. If other hosts connect to this one, "
                  "run: ufw allow "
               << port << "\n";

@@ -38,8 +38,7 @@ std::optional<DnsProbe> other_bridge(const DockerClient& docker, const std::stri
     const auto own = address.ipv4();
     if (!own) continue;
     const Ipv4Addr last{static_cast<std::uint32_t>(own->first().value + own->size() - 2)};
-    if (last == own->addr() || dump_json(*network).find(last.text() + "/") != std::string::npos)
-      continue;
+    if (last == own->addr() || dump_json(*network).contains(last.text() + "/")) continue;
     return DnsProbe{.bridge = link->name,
                     .address = *Cidr::make(last, own->prefix_len()),
                     .gateway = own->addr(),

@@ -97,7 +97,7 @@ class DockerPreparation {
 Result<void, Failure> DockerPreparation::inspect_docker() {
   const auto version = docker_.ask("GET", "/version");
   if (!version) return version.error();
-  if (dump_json(*version).find("Podman") != std::string::npos) {
+  if (dump_json(*version).contains("Podman")) {
     return Failure{"Podman, not Docker, answers at " + docker_.socket() +
                    ": run weave setup podman"};
   }
@@ -106,7 +106,7 @@ Result<void, Failure> DockerPreparation::inspect_docker() {
   if (!about || !about->is_object()) return {};
   live_restore_ = about->value("LiveRestoreEnabled", false);
   if (about->contains("SecurityOptions") &&
-      dump_json((*about)["SecurityOptions"]).find("rootless") != std::string::npos) {
+      dump_json((*about)["SecurityOptions"]).contains("rootless")) {
     return Failure{"rootless Docker cannot use this host's bridge"};
   }
   return {};
@@ -350,7 +350,7 @@ void DockerPreparation::print_warnings() const {
         "network rm weave && weave setup docker");
   }
   const bool unprotected =
-      network_ ? dump_json(*network_).find("nat-unprotected") != std::string::npos : !as_default_;
+      network_ ? dump_json(*network_).contains("nat-unprotected") : !as_default_;
   if (drops_routed_packets(api_version_) && !unprotected) {
     note(
         "this version of Docker drops packets that are routed to its containers, as by BGP: see "

@@ -63,7 +63,7 @@ Remedy by_nftables(const trace::Rule& rule, const FirewallOpening& opening) {
 }  // namespace
 
 bool ufw_runs() {
-  return text_of_file("/etc/ufw/ufw.conf").find("\nENABLED=yes") != std::string::npos;
+  return text_of_file("/etc/ufw/ufw.conf").contains("\nENABLED=yes");
 }
 
 FirewallManager local_firewall_manager() {
@@ -72,8 +72,7 @@ FirewallManager local_firewall_manager() {
 
 bool is_input_filter(const trace::Rule& rule) {
   return !rule.table.starts_with("weft") &&
-         (dns::lower_case(rule.chain).find("input") != std::string::npos ||
-          rule.chain.starts_with("filter_IN_"));
+         (dns::lower_case(rule.chain).contains("input") || rule.chain.starts_with("filter_IN_"));
 }
 
 std::optional<Remedy> remedy_for(const std::optional<trace::Rule>& rule,

@@ -42,7 +42,7 @@ bool reads_dns_servers(std::string_view version) {
 }
 
 bool has_block(std::string_view toml) {
-  return toml.find(kBegin) != std::string_view::npos;
+  return toml.contains(kBegin);
 }
 
 std::string without_block(std::string_view toml) {

@@ -132,7 +132,7 @@ ExitCode remove_nerdctl(const Context& context, bool print) {
         trim(rest).empty() ? steps.remove_file(kNerdctlFile) : steps.put_file(kNerdctlFile, rest);
   }
   // Podman 4 reads the same.
-  const bool is_shared = text_of_file(kPodmanFile).find("network_config_dir") != std::string::npos;
+  const bool is_shared = text_of_file(kPodmanFile).contains("network_config_dir");
   if (done && !is_shared) done = remove_cni_network(steps);
   return steps.end(done);
 }

@@ -46,7 +46,7 @@ Result<PodmanKind, Failure> find_podman() {
   if (!answer) return answer.error();
   const auto words = split(*answer, ' ');
   if (words.size() < 2) return Failure{"cannot parse the output of podman info"};
-  const PodmanKind kind{.version = std::string(words[1]), .by_cni = words[0] == "cni"};
+  PodmanKind kind{.version = std::string(words[1]), .by_cni = words[0] == "cni"};
   if (kind.by_cni || std::find(words.begin() + 2, words.end(), kDriver) != words.end()) return kind;
   return Failure{"podman " + kind.version +
                  " does not find Weft's network driver. Podman 5 looks for "
@@ -95,7 +95,7 @@ Result<std::string, Failure> keep_own_network(SetupSteps& steps) {
       run_program("podman", {"network", "inspect", "--format", "{{json .}}", "podman"});
   if (!known) {
     // Another network is the default, so there is none of podman's own to keep.
-    if (known.error().text.find("network not found") != std::string::npos) return {};
+    if (known.error().text.contains("network not found")) return {};
     return known.error();
   }
   if (auto done = steps.put_file(kOwnNetworkFile, *known + "\n"); !done) return done.error();
@@ -169,7 +169,7 @@ ExitCode set_up_podman(const Context& context, bool print) {
   if (!found) return context.fail(found.error());
   const bool by_cni = found->by_cni;
   SetupSteps steps(context, print);
-  const bool made_own = text_of_file(kPodmanFile).find(kOwnNetworkMade) != std::string::npos;
+  const bool made_own = text_of_file(kPodmanFile).contains(kOwnNetworkMade);
   if (!print) {
     const auto server = start_dns_server(context, Api(context));
     if (!server) return context.fail(server.error());
@@ -209,7 +209,7 @@ ExitCode remove_podman(const Context& context, bool print) {
     return context.fail("containers are on podman's network weave: " + names +
                         "; remove them first: podman rm -f NAME");
   }
-  const bool made_own = text_of_file(kPodmanFile).find(kOwnNetworkMade) != std::string::npos;
+  const bool made_own = text_of_file(kPodmanFile).contains(kOwnNetworkMade);
   // Podman does not remove its default network.
   auto done = steps.remove_file(kPodmanFile);
   if (done && made_own) done = steps.remove_file(kOwnNetworkFile);
