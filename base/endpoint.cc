@@ -11,7 +11,7 @@ std::optional<Endpoint> Endpoint::parse(std::string_view text) {
   std::string_view host = text.substr(0, colon);
   const bool in_brackets = host.starts_with('[') && host.ends_with(']');
   if (in_brackets) host = host.substr(1, host.size() - 2);
-  if (in_brackets != (host.find(':') != std::string_view::npos)) return std::nullopt;
+  if (in_brackets != host.contains(':')) return std::nullopt;
   const auto ip = IpAddr::parse(host);
   const auto port = parse_u64(text.substr(colon + 1));
   if (!ip || !port || *port > 65535) return std::nullopt;

@@ -31,6 +31,7 @@ std::optional<Bytes> parse_groups(std::string_view text, bool is_end) {
     }
     std::uint16_t group = 0;
     const char* end = part.data() + part.size();
+    // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the length is passed too
     const auto [stop, wrong] = std::from_chars(part.data(), end, group, 16);
     if (wrong != std::errc() || stop != end || part.size() > kGroupDigitsMax) return std::nullopt;
     Writer(out).u16(group);
@@ -70,7 +71,7 @@ std::string_view to_string(Family family) {
 }
 
 std::optional<IpAddr> IpAddr::parse(std::string_view text) {
-  if (text.find(':') != std::string_view::npos) return parse_ipv6(text);
+  if (text.contains(':')) return parse_ipv6(text);
   const auto ipv4 = Ipv4Addr::parse(text);
   return ipv4 ? std::optional<IpAddr>(*ipv4) : std::nullopt;
 }
@@ -128,7 +129,7 @@ std::optional<IpNet> IpNet::parse(std::string_view text) {
   const auto addr = IpAddr::parse(text.substr(0, slash));
   const auto length = parse_u64(text.substr(slash + 1));
   if (!addr || !length || *length > bits_of(Family::ipv6)) return std::nullopt;
-  const bool mapped = addr->is_ipv4() && text.find(':') != std::string_view::npos;
+  const bool mapped = addr->is_ipv4() && text.contains(':');
   const unsigned skipped = mapped ? kBitsBeforeIpv4 : 0;
   if (*length < skipped) return std::nullopt;
   return make(*addr, static_cast<unsigned>(*length) - skipped);

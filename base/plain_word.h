@@ -11,8 +11,7 @@ namespace weft {
 inline bool is_plain_word(std::string_view text) {
   const auto is_plain = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-           static_cast<unsigned char>(c) > '\x7f' ||
-           std::string_view("._-+:,/@").find(c) != std::string_view::npos;
+           static_cast<unsigned char>(c) > '\x7f' || std::string_view("._-+:,/@").contains(c);
   };
   return !text.empty() && text.front() != '-' && std::ranges::all_of(text, is_plain);
 }

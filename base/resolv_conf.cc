@@ -53,8 +53,8 @@ SearchRules search_rules_in(std::string_view resolv_conf) {
 }
 
 bool sets_ndots(const std::vector<std::string>& options) {
-  return std::ranges::any_of(
-      options, [](const std::string& one) { return one.find("ndots:") != std::string::npos; });
+  return std::ranges::any_of(options,
+                             [](const std::string& one) { return one.contains("ndots:"); });
 }
 
 }  // namespace weft

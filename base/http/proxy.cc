@@ -105,7 +105,7 @@ std::string HttpProxy::request(std::string_view target) const {
 }
 
 Result<std::optional<std::size_t>, Failure> HttpProxy::read_reply(std::string_view received) const {
-  const Failure garbage{"its reply is not HTTP; check the proxy's address and port"};
+  Failure garbage{"its reply is not HTTP; check the proxy's address and port"};
   const std::string_view all = received.substr(0, kProxyReplyMax);
   // Any number of 1xx replies may precede the final one (RFC 9110, 15.2).
   for (std::size_t start = 0;;) {

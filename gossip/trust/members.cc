@@ -261,6 +261,7 @@ bool Members::follow(MembershipDocument document, std::size_t forms) {
   // Without a member list, names are not protected, as while there is no document.
   document.number = document.join_policy == JoinPolicy::weave ? 0 : next_number();
   std::vector<SecretDigest> digests;
+  digests.reserve(document.secrets.size());
   for (const auto& secret : document.secrets)
     digests.push_back(digest_of(secret));
   if (digests == secrets_ && document.join_policy == document_.join_policy &&

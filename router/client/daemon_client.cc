@@ -151,7 +151,7 @@ bool is_cancelled(std::string_view body) {
 }
 
 bool had_no_address(std::string_view body) {
-  return body.find("no addresses for") != std::string_view::npos;
+  return body.contains("no addresses for");
 }
 
 std::uint64_t parse_taken_over(std::string_view body) {

@@ -37,7 +37,7 @@ std::size_t end_of_string(std::string_view text, std::size_t quote) {
 }
 
 std::string_view json_line_end(std::string_view text) {
-  return text.find("\r\n") == std::string_view::npos ? "\n" : "\r\n";
+  return text.contains("\r\n") ? "\r\n" : "\n";
 }
 
 // Lists as people write them: ["a", "b"].
@@ -96,7 +96,7 @@ std::vector<JsonText::Member> JsonText::members() const {
       expects_key = true;
     } else if (c == ':' && depth == 1) {
       out.back().value = text_.find_first_not_of(kJsonBlanks, end);
-    } else if (depth > 0 && kJsonBlanks.find(c) == std::string_view::npos) {
+    } else if (depth > 0 && !kJsonBlanks.contains(c)) {
       out.back().end = end;
     }
     at = end - 1;

@@ -18,7 +18,7 @@ constexpr std::string_view kBlanks = " \t\v\f\r";
 constexpr std::size_t kShownMax = 40;  // of a word, in messages
 
 bool is_blank(char c) {
-  return kBlanks.find(c) != std::string_view::npos;
+  return kBlanks.contains(c);
 }
 
 bool begins_comment(char c) {
@@ -206,11 +206,11 @@ Result<void, Failure> Parser::unknown(std::string_view written, const std::strin
                    example(known->first, known->second)};
   }
   // It may have a password.
-  if (written.find("://") != std::string_view::npos ||
-      written.find('@') != std::string_view::npos) {
+  if (written.contains("://") || written.contains('@')) {
     return Failure{"the line is a URL without an option's name: write http-proxy = \"URL\""};
   }
   std::vector<std::string> names;
+  names.reserve(vocabulary_.kinds.size());
   for (const auto& [known, kind] : vocabulary_.kinds)
     names.push_back(known);
   const std::string near = nearest_name(name, names);
@@ -317,7 +317,7 @@ Result<void, Failure> Parser::read_items(Setting& into, Kind kind, std::string_v
 // items, too.
 bool hides_end(std::string_view rest) {
   return rest.starts_with(';') && !trim_invisible(rest.substr(1)).starts_with('#') &&
-         rest.find(']') != std::string_view::npos;
+         rest.contains(']');
 }
 
 Result<void, Failure> Parser::take_item(Setting& into, Kind kind, std::string_view& rest,
@@ -422,7 +422,7 @@ std::optional<bool> parse_truth(std::string word) {
 }
 
 Result<Settings, Failure> parse_settings(std::string_view text, const Vocabulary& vocabulary) {
-  if (text.find('\0') != std::string_view::npos) {
+  if (text.contains('\0')) {
     return Failure{"the file is binary, or UTF-16 without its byte-order mark: save it as UTF-8"};
   }
   return Parser(text, vocabulary).run();
@@ -436,7 +436,7 @@ std::string with_setting(std::string_view text, const std::string& name, std::st
     const std::string_view old = lines_of(text).at(parsed->settings.front().line - 1);
     return out.replace(static_cast<std::size_t>(old.data() - text.data()), old.size(), line);
   }
-  const std::string_view line_end = text.find("\r\n") == std::string_view::npos ? "\n" : "\r\n";
+  const std::string_view line_end = text.contains("\r\n") ? "\r\n" : "\n";
   if (!text.empty() && text.back() != '\n') out += line_end;
   return out.append(line).append(line_end);
 }

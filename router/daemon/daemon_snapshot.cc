@@ -220,7 +220,7 @@ void Daemon::add_own_conditions(Conditions& out) const {
             "; update its systemd unit or Kubernetes manifest, or set user = \"root\""));
   }
   // A unix socket is root's already.
-  if (!options_.api_access_given && options_.http_addr.find(':') != std::string::npos) {
+  if (!options_.api_access_given && options_.http_addr.contains(':')) {
     out.push_back(Condition::advice(
         "api-open"_code,
         "every user of this host can change the mesh through the API; to allow only root, set "

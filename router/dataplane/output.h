@@ -73,7 +73,7 @@ struct Output {
     int mtu = 0;  // of the peer's first hop towards us
   };
   struct TraceMessage {
-    overlay::PathMessage kind{};
+    overlay::PathMessage kind = overlay::PathMessage::trace_request;
     PeerName peer;
     Bytes bytes;
   };

@@ -46,7 +46,7 @@ const std::vector<io::StreamAddress>& ResolvConf::servers(TimePoint now) {
   servers_ = parse_resolv_conf(text);
   search_ = search_rules_in(text);
   // In UTF-16 no keyword is recognized.
-  names_servers_ = !name_servers_in(text).empty() || text.find('\0') != std::string::npos;
+  names_servers_ = !name_servers_in(text).empty() || text.contains('\0');
   changed_ = changed;
   return servers_;
 }

@@ -31,6 +31,7 @@ void Server::release() {
 
 std::vector<Endpoint> Server::endpoints() const {
   std::vector<Endpoint> out;
+  out.reserve(listeners_.size());
   for (const auto& [at, listener] : listeners_)
     out.push_back(at);
   return out;

@@ -33,6 +33,7 @@ Result<Bytes> PodNews::announce(TimePoint now, const AnnouncedPod& pod) {
   }
   const std::uint64_t version = next_number(now);
   std::vector<PodAddress> said;
+  said.reserve(pod.addresses.size());
   for (Ipv4Addr address : pod.addresses) {
     said.push_back({.origin = self_,
                     .version = version,

@@ -46,7 +46,7 @@ std::string lowered(string_view text) {
 bool made_of(string_view word, string_view others) {
   return std::ranges::all_of(word, [&](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-           others.find(c) != string_view::npos;
+           others.contains(c);
   });
 }
 
@@ -128,7 +128,7 @@ Result<Rule, Failure> parse_rule(string_view text) {
   const string_view behind = text.substr(arrow + kArrow.size());
   const std::vector<std::string> left = split_lists(text.substr(0, arrow));
   std::vector<std::string> right = split_lists(behind);
-  if (behind.find(kArrow) != string_view::npos || text.find('<') != string_view::npos) {
+  if (behind.contains(kArrow) || text.contains('<')) {
     return wrong_word(text, "has more than one direction", "write one line for each");
   }
   if (left.empty()) return wrong_word(text, "has no source", kRuleForm);
@@ -176,7 +176,7 @@ Result<void, Failure> add_declaration(string_view text, std::size_t line, RuleFi
 Result<void, Failure> add_line(string_view text, std::size_t line, RuleFile& out) {
   const std::string first = lowered(text.substr(0, text.find(' ')));
   // With an arrow, these words are the names of containers.
-  if ((first == "name" || first == "floating") && text.find(kArrow) == string_view::npos) {
+  if ((first == "name" || first == "floating") && !text.contains(kArrow)) {
     return add_declaration(text, line, out);
   }
   auto rule = parse_rule(text);

@@ -107,7 +107,7 @@ std::string why_not_forwarding(const std::string& device, Family family) {
   if (!is_off(path)) return "";
   if (family == Family::ipv4 && is_off("net/ipv4/ip_forward")) path = "net/ipv4/ip_forward";
   // sysctl also takes slashes, which a name such as eth0.7 needs.
-  if (path.find('.') == std::string::npos) std::ranges::replace(path, '/', '.');
+  if (!path.contains('.')) std::ranges::replace(path, '/', '.');
   return "the interface " + device + " does not forward; run: sysctl -w " + path + "=1";
 }
 

@@ -38,7 +38,7 @@ std::optional<bool> is_being_replaced(const PodPlace& own, const HttpResponse& s
 
 bool is_shutting_down(const Node& node) {
   const NodeCondition* ready = node.condition("Ready");
-  return ready != nullptr && ready->message.find("node is shutting down") != std::string::npos;
+  return ready != nullptr && ready->message.contains("node is shutting down");
 }
 
 }  // namespace weft::kube

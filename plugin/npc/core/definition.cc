@@ -40,6 +40,7 @@ std::string set_text(const std::string& name, const Definition& definition) {
 
 std::string MemberSet::text() const {
   std::vector<std::string> parts;
+  parts.reserve(pods.size());
   for (const PodSelection& selection : pods)
     parts.push_back(selection.text());
   for (const IpBlock& block : blocks) {
@@ -64,8 +65,7 @@ std::string content_name(char prefix, std::string_view content) {
 }
 
 bool content_named(std::string_view name, std::string_view prefixes) {
-  return name.size() == kNameLength && name[1] == '-' &&
-         prefixes.find(name[0]) != std::string_view::npos &&
+  return name.size() == kNameLength && name[1] == '-' && prefixes.contains(name[0]) &&
          name.find_first_not_of("0123456789abcdef", 2) == std::string_view::npos;
 }
 

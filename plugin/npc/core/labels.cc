@@ -188,6 +188,7 @@ bool Selector::matches(const Labels& labels) const {
 
 std::string Selector::text() const {
   std::vector<std::string> parts;
+  parts.reserve(requirements_.size());
   for (const Requirement& requirement : requirements_)
     parts.push_back(requirement.text());
   return join(parts, ",");

@@ -155,6 +155,7 @@ void Members::rebuild_index() {
   for (auto& [name, set] : sets_) {
     const MemberSet& definition = set_of(*set.definition);
     std::vector<std::string> anchors;
+    anchors.reserve(definition.pods.size());
     for (const PodSelection& selection : definition.pods)
       anchors.push_back(anchor_of(selection));
     if (!definition.blocks.empty()) anchors.emplace_back();

@@ -113,7 +113,7 @@ void NodePolicy::recall(std::string_view saved) {
   if (!objects) return;
   for (std::string_view rest = *objects; !rest.empty();) {
     const std::string_view line = take_line(rest);
-    if (line.find(kGivenField) == std::string_view::npos) continue;  // nearly all
+    if (!line.contains(kGivenField)) continue;  // nearly all
     const auto object = parse_json_object(line, kube::json_limits(kube::kObjectTextMax));
     if (!object) continue;
     const auto meta = kube::parse_meta(*object);

@@ -26,6 +26,7 @@ std::string words_for(const PodSelection& selection) {
 
 std::string words_for(const IpBlock& block) {
   std::vector<std::string> except;
+  except.reserve(block.except.size());
   for (const IpNet& cidr : block.except)
     except.push_back(cidr.text());
   return block.cidr.text() + (except.empty() ? "" : " except " + join(except, " and "));

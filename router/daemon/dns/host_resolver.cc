@@ -51,7 +51,7 @@ Result<void, Failure> keep_host_resolver(const HostResolver& desired) {
   if (trim(*servers).ends_with(": " + server)) {
     const auto domains = resolvectl({"domain", desired.bridge});
     const auto has = [&domains](const std::string& one) {
-      return domains->find(" " + one) != std::string::npos;
+      return domains->contains(" " + one);
     };
     if (domains && has("~" + domain) &&
         has(std::string(dns::kShortZone) + domain) == desired.short_names)

@@ -51,7 +51,7 @@ class ProxiedCall {
 
   std::string read_request() const {
     std::string request;
-    while (request.find("\r\n\r\n") == std::string::npos) {
+    while (!request.contains("\r\n\r\n")) {
       const std::string more = read_from(daemon_);
       request += more;
       if (more.empty() || request.size() > kProxiedRequestMax) return "";

@@ -15,6 +15,7 @@ void add_held(const ipam::OwnedMap& holders, std::vector<Cidr>& out) {
 
 std::vector<Cidr> recorded(const StoredState& stored) {
   std::vector<Cidr> out;
+  out.reserve(stored.exposed.size());
   for (const Exposed& e : stored.exposed)
     out.push_back(e.address);
   // The holder may also have been given addresses of others, by an earlier version.

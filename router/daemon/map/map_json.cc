@@ -56,6 +56,7 @@ MapObject health_of(const Snapshot& snapshot, const HostReach& reached) {
   const health::HostHealth none;
   const health::HostHealth& report = host.health ? *host.health : none;
   std::vector<std::string> mesh_addresses;
+  mesh_addresses.reserve(host.mesh_addresses.size());
   for (const IpAddr& address : host.mesh_addresses)
     mesh_addresses.push_back(address.text());
   return {{"health", std::string(host_state(host))},

@@ -55,7 +55,7 @@ void take_domain(const std::string& text, DnsOptions& out) {
 
 void take_listen_address(const std::string& text, DnsOptions& out) {
   // Weave's form without a port means 53.
-  const auto at = Endpoint::parse(text.find(':') == std::string::npos ? text + ":53" : text);
+  const auto at = Endpoint::parse(text.contains(':') ? text : text + ":53");
   const bool anywhere = text.starts_with(":") || (at && at->ip.any());
   if (at && at->ip.is_ipv4() && !anywhere && at->port != 0) {
     out.listen = at;

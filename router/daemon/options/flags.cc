@@ -205,7 +205,7 @@ Result<void, Failure> take_proxy(const std::string& text, Options& options) {
 
 // The address or path to serve HTTP on.
 Result<void, Failure> take_listener(const std::string& text, std::string& into) {
-  const bool fits = text.empty() || text.front() == '/' || text.find(':') != std::string::npos;
+  const bool fits = text.empty() || text.front() == '/' || text.contains(':');
   if (!fits) return Failure{in_quotes(text) + " is neither address:port nor a path"};
   into = text;
   return {};

@@ -53,6 +53,7 @@ std::optional<std::uint64_t> sum_stat_column(std::string_view text, std::string_
     if (at >= fields.size()) return std::nullopt;
     std::uint64_t value = 0;
     const char* end = fields[at].data() + fields[at].size();
+    // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the length is passed too
     if (std::from_chars(fields[at].data(), end, value, 16).ptr != end) return std::nullopt;
     sum += value;
   }

@@ -196,6 +196,7 @@ std::string route_text(const routes::Decision& decision) {
   }
   if (!decision.wanted.masquerade) parts.emplace_back("not masqueraded");
   std::vector<std::string> spared;
+  spared.reserve(decision.spared.size());
   for (const routes::Protected& one : decision.spared)
     spared.push_back(one.address.text() + " (" + std::string(to_string(one.role)) + ")");
   if (!spared.empty()) parts.push_back("except " + join(spared, ", "));

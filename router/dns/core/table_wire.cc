@@ -58,6 +58,8 @@ Entry read_entry(gob::Decoder& d, Family family) {
       case 5:
         entry.tombstone = d.sint();
         break;
+      default:  // the decoder yields only the fields of the type
+        break;
     }
   }
   return entry;

@@ -29,7 +29,7 @@ constexpr int rule_message(int kind) {
 // The notification of a deleted rule contains its comment.
 bool holds(const nlmsghdr* message, std::string_view comment) {
   const ByteView all(reinterpret_cast<const std::byte*>(message), message->nlmsg_len);
-  return as_text(all).find(comment) != std::string_view::npos;
+  return as_text(all).contains(comment);
 }
 
 struct Reading {

@@ -11,7 +11,7 @@
 #include "base/result.h"
 #include "router/host/linux/netns.h"
 
-struct nlmsghdr;
+struct nlmsghdr;  // NOLINT(readability-identifier-naming): the kernel's name
 
 namespace weft::linux_net {
 

@@ -22,7 +22,7 @@ void PathRules::allow_state(const std::string& prefix) {
 }
 
 bool PathRules::allows(PathUse use, const std::string& path) const {
-  if (path.find('\0') != std::string::npos) return false;
+  if (path.contains('\0')) return false;
   return std::ranges::any_of(rules_, [&](const Rule& rule) {
     if (rule.use != use) return false;
     if (!rule.is_prefix) return path == rule.path;

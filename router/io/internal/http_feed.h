@@ -125,7 +125,7 @@ class HttpFeed {
       const std::string_view line = line_at(start + size, header_max_ - size, failed);
       if (line.empty()) return false;
       if (line == kLineEnd) break;
-      if (line.find(':') == std::string_view::npos) {
+      if (!line.contains(':')) {
         failed = HttpError::bad_field;
         return false;
       }

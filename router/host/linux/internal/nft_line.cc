@@ -25,7 +25,7 @@ NftLine::NftLine(std::string_view text) {
     text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
     if (text.empty()) return;
     const bool quoted = text.front() == '"';
-    const bool mark = kMarks.find(text.front()) != std::string_view::npos;
+    const bool mark = kMarks.contains(text.front());
     if (quoted) text.remove_prefix(1);
     const std::size_t end = quoted ? text.find('"') : text.find_first_of(kWordEnds);
     if (quoted && end == std::string_view::npos) {

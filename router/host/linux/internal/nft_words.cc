@@ -27,7 +27,7 @@ constexpr bool kLittleEndian = std::endian::native == std::endian::little;
 
 // A trailing `*` would be a wildcard, which only a comparison can have.
 std::optional<Bytes> link_name(string_view text) {
-  if (text.empty() || text.size() >= kLinkNameSize || text.find('*') != string_view::npos) {
+  if (text.empty() || text.size() >= kLinkNameSize || text.contains('*')) {
     return std::nullopt;
   }
   Bytes out = to_bytes(as_bytes(text));
@@ -45,7 +45,7 @@ std::optional<Bytes> ipv4(string_view text) {
 
 std::optional<Bytes> ipv6(string_view text) {
   const auto address = IpAddr::parse(text);
-  if (!address || text.find(':') == string_view::npos) return std::nullopt;
+  if (!address || !text.contains(':')) return std::nullopt;
   return to_bytes(address->octets());
 }
 
