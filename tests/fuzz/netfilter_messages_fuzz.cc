@@ -41,7 +41,7 @@ extern "C" int fuzz_netfilter_messages(const std::uint8_t* data, std::size_t siz
   const Bytes message = to_bytes(fuzz::view(data, size));  // aligned, as a socket's buffer is
   static_cast<void>(parse_answers(message));
   if (const auto packet = parse_logged_packet(message)) {
-    ensure(packet->prefix.find('\0') == std::string::npos, "a prefix goes on after its end");
+    ensure(!packet->prefix.contains('\0'), "a prefix goes on after its end");
   }
   if (const auto flow = parse_flow(message)) {
     ensure(flow->tuple.size() < size, "a tuple is longer than its message");
@@ -50,7 +50,7 @@ extern "C" int fuzz_netfilter_messages(const std::uint8_t* data, std::size_t siz
     ensure(!socket->listens || socket->remote == Endpoint{}, "a listener has a peer");
   }
   if (const auto rule = parse_nft_rule(message)) {
-    ensure(rule->comment.find('\0') == std::string::npos, "a comment goes on after its end");
+    ensure(!rule->comment.contains('\0'), "a comment goes on after its end");
     ensure(rule->target.empty() || rule->verdict == NftVerdict::jump, "no jump, and yet a target");
   }
   if (const auto chain = parse_nft_chain(message)) {

@@ -21,7 +21,7 @@ extern "C" int fuzz_trace(const std::uint8_t* data, std::size_t size) {
     const Bytes again = write(*request);
     ensure(parse_trace_request(again) == request, "a request changed");
     const std::string rules = render_trace_chains(request->probe, {"netdev", "t", {"eth0"}});
-    ensure(linux_net::compile_nft(rules, 1) && rules.find("drop") == std::string::npos,
+    ensure(linux_net::compile_nft(rules, 1) && !rules.contains("drop"),
            "a request gives wrong rules");
     static_cast<void>(read_test_packet(request->probe, in.subspan(again.size())));
     static_cast<void>(largest_segment(request->probe, in.subspan(again.size())));

@@ -51,7 +51,7 @@ std::optional<std::vector<Recorded>> recorded_questions() {
       const std::size_t from = line.find(mark) + mark.size();
       return line.substr(from, line.find(end, from) - from);
     };
-    if (line.find("status: ") != std::string::npos) out.back().status = after("status: ", ",");
+    if (line.contains("status: ")) out.back().status = after("status: ", ",");
     if (line.starts_with(";; flags: ")) out.back().flags = after(";; flags: ", ";");
     if (line.empty() || line.starts_with(";") || line.starts_with("###")) continue;
     out.back().data.push_back(line.substr(line.find_last_of("\t ") + 1));
@@ -140,7 +140,7 @@ TEST_CASE("golden: names: questions get the answers that Weave gave") {
     if (!records->pointer.empty()) data.push_back(records->pointer);
     std::sort(data.begin(), data.end());
     CHECK(data == one.data);
-    if (one.flags.find("aa") != std::string::npos) CHECK(records->authoritative);
+    if (one.flags.contains("aa")) CHECK(records->authoritative);
   }
 }
 

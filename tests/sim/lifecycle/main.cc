@@ -235,7 +235,7 @@ class Player {
   bool follow(const std::string& advice, std::size_t host, bool replaces) {
     const std::string name = fleet_.machines.at(host).name.text();
     const auto says = [&](const std::string& command) {
-      return advice.find(command + " " + name) != std::string::npos;
+      return advice.contains(command + " " + name);
     };
     constexpr std::size_t kSpare = kHostCount - 1, kToken = 1000;
     if (replaces && !fleet_.machines[kSpare].installed && says("weave invite --replace")) {

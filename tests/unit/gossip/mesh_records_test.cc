@@ -174,8 +174,8 @@ TEST_CASE("records: with the door closed a member cannot speak for another host"
     Member(mesh, 1, "p").say(whole(forged));
     const auto& log = mesh.host(1).log;
     const bool named = std::any_of(log.begin(), log.end(), [](const LogLine& line) {
-      return line.peer.find("member") != std::string::npos &&
-             line.text.find("a topology record of 7a:00:00:00:00:02(host2)") != std::string::npos;
+      return line.peer.contains("member") &&
+             line.text.contains("a topology record of 7a:00:00:00:00:02(host2)");
     });
     return named && known_h2(mesh).version == before.version;
   };

@@ -26,7 +26,7 @@ std::string refusal(const std::string& place, const std::string& value) {
 }
 
 bool mentions(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 }  // namespace

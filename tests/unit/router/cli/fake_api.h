@@ -124,7 +124,7 @@ std::string failure_of(const Result<T, Failure>& result) {
 }
 
 inline bool has(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 }  // namespace weft::cli

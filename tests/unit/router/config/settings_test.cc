@@ -41,7 +41,7 @@ std::string refusal(const std::string& text) {
 }
 
 bool has(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 }  // namespace

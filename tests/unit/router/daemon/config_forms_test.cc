@@ -284,9 +284,8 @@ TEST_CASE("config: several routes are read in full, or the loss is reported") {
     return parse_options({"--config", file}, {.host_name = "h"});
   };
   const auto warns = [&](const std::string& line, const char* text) {
-    return std::ranges::any_of(read(line)->warnings, [&](const std::string& one) {
-      return one.find(text) != std::string::npos;
-    });
+    return std::ranges::any_of(read(line)->warnings,
+                               [&](const std::string& one) { return one.contains(text); });
   };
   const auto list = read("routes = ['192.168.2.0/24\tvia a, b', '192.168.3.0/24 via b']");
   REQUIRE(list.has_value());

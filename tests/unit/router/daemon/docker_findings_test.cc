@@ -35,7 +35,7 @@ DockerFacts healthy_docker() {
 bool has_one_with(const std::vector<std::string>& findings, std::string_view part) {
   INFO(join(findings, "; "));
   CHECK(findings.size() == 1);
-  return !findings.empty() && findings.front().find(part) != std::string::npos;
+  return !findings.empty() && findings.front().contains(part);
 }
 
 }  // namespace

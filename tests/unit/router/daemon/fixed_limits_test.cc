@@ -9,7 +9,7 @@ namespace weft::daemon::fixed_limits_test {
 TEST_CASE("fixed limits: a limit that is reached gets a condition that names it") {
   Snapshot snapshot;
   const auto says = [&](Severity severity, std::string_view words) {
-    return join(texts_of(diagnose(snapshot), severity), "\n").find(words) != std::string::npos;
+    return join(texts_of(diagnose(snapshot), severity), "\n").contains(words);
   };
   CHECK_FALSE(says(Severity::advice, "limit"));
   snapshot.mac_table_full = snapshot.pod_announcements_full = true;

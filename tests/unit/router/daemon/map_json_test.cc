@@ -89,7 +89,7 @@ const Json& with(const Json& list, const char* key, const std::string& value) {
   for (const Json& one : list)
     if (one.at(key) == value) return one;
   FAIL("nothing has " << key << " " << value);
-  return list;
+  return list;  // NOLINT(bugprone-return-const-ref-from-parameter): FAIL does not return
 }
 
 Traffic some_traffic() {

@@ -167,8 +167,7 @@ TEST_CASE("direct paths: random histories: a frame arrives at most once, and no 
     for (const auto& [size, times] : arrived)
       CHECK(times == 1);
     for (const std::string& text : line.world.host(1).log) {
-      const bool readable =
-          text.find(": relay to") != text.npos && text.find("type 0x88b6") == text.npos;
+      const bool readable = text.contains(": relay to") && !text.contains("type 0x88b6");
       CHECK_FALSE(readable);
     }
   }

@@ -66,7 +66,7 @@ inline Bytes ipv6_frame(MacAddr to, MacAddr from, std::size_t size) {
 }
 
 inline bool contains(ByteView haystack, std::string_view needle) {
-  return as_text(haystack).find(needle) != std::string_view::npos;
+  return as_text(haystack).contains(needle);
 }
 
 }  // namespace weft::test

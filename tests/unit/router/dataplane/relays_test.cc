@@ -18,8 +18,8 @@ std::size_t readable_at(Line& line, const std::vector<std::size_t>& relays) {
   std::size_t readable = 0;
   for (const std::size_t i : relays) {
     for (const std::string& text : line.world.host(i).log) {
-      const bool relayed = text.find(": relay to") != std::string::npos;
-      if (relayed && text.find("type 0x88b6") == std::string::npos) ++readable;
+      const bool relayed = text.contains(": relay to");
+      if (relayed && !text.contains("type 0x88b6")) ++readable;
     }
     line.world.host(i).log.clear();
   }

@@ -33,7 +33,7 @@ std::string refused(const std::vector<std::string>& arguments, const Variables& 
 }
 
 bool has(const std::string& text, const char* part) {
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 TEST_CASE("npc options: a manifest of Weave's means what it meant") {

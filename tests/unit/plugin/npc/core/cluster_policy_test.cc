@@ -100,7 +100,7 @@ class Houses {
   void expect(const std::string& other, std::uint16_t port, Protocol protocol, bool may) {
     world.settle();
     std::vector<std::string> pods{other};
-    if (other.find('/') == std::string::npos) pods = {other + "/0", other + "/1"};
+    if (!other.contains('/')) pods = {other + "/0", other + "/1"};
     for (const std::string mine : {"gold/0", "gold/1"}) {
       for (const std::string& theirs : pods) {
         for (Way way : ways_) {

@@ -34,7 +34,7 @@ std::string between(const std::string& text, const std::string& before, const st
 std::string key_of_text(std::string_view text) {
   const auto address = IpAddr::parse(text);
   if (!address) return key_of_port(static_cast<std::uint16_t>(parse_u64(text).value_or(0)));
-  const bool ipv6 = text.find(':') != std::string_view::npos;
+  const bool ipv6 = text.contains(':');
   return ipv6 ? std::string(as_text(ByteView(address->octets()))) : key_of_address(*address);
 }
 
@@ -78,7 +78,7 @@ std::string KernelModel::add(std::vector<std::string> words, const std::string& 
   const std::string& name = words[4];
   if (words[1] == "set" || words[1] == "map") {
     Set set{.table = table, .type = between(command, "type ", ";"), .map = words[1] == "map"};
-    set.interval = command.find("flags interval") != std::string::npos;
+    set.interval = command.contains("flags interval");
     const std::string elements = between(command, "elements = {", "}");
     for (std::string_view element : split(elements, ',')) {
       if (elements.empty()) break;

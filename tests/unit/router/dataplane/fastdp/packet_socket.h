@@ -53,8 +53,7 @@ class PacketSocket {
       const ssize_t n = ::recvfrom(fd_.value(), frame.data(), frame.size(), 0,
                                    reinterpret_cast<sockaddr*>(&from), &size);
       if (n <= 0 || from.sll_pkttype == PACKET_OUTGOING) continue;
-      if (std::string_view(frame.data(), static_cast<std::size_t>(n)).find(text) !=
-          std::string_view::npos) {
+      if (std::string_view(frame.data(), static_cast<std::size_t>(n)).contains(text)) {
         ++found;
       }
     }

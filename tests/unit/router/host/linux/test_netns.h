@@ -88,7 +88,7 @@ inline void make_foreign_rules(const std::string& text) {
 }
 
 inline bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 }  // namespace weft::linux_net
