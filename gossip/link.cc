@@ -27,7 +27,10 @@ std::string version_range(unsigned min, unsigned max) {
 }  // namespace
 
 Link::Link(TimePoint now, LinkOptions options, Bytes& out)
-    : options_(std::move(options)), limit_(now + kHeaderTimeMax) {
+    : options_(std::move(options)),
+      our_features_(write_features(std::exchange(options_.features, {}))),
+      limit_(now + kHeaderTimeMax) {
+  our_features_.shrink_to_fit();
   ensure(!options_.security || !options_.security->secrets.empty(), "a sealed link has a secret");
   Writer(our_header_).bytes(as_bytes(kMagic)).u8(least_version()).u8(greatest_version());
   append(out, our_header_);
@@ -394,16 +397,15 @@ std::optional<Link::Event> Link::on_frame(TimePoint now, Bytes frame, Bytes& out
     fail("unreadable introduction: " + to_string(features.error()));
     return std::nullopt;
   }
-  if (!features_sent_) send_features(out);
+  if (!our_features_.empty()) send_features(out);
   state_ = State::open;
-  options_ = {};  // secrets and features are not needed any more
+  options_ = {};  // the secrets are not needed any more
   heartbeat_due_ = now + kHeartbeatInterval;
   return Introduced{std::move(*features)};
 }
 
 void Link::send_features(Bytes& out) {
-  features_sent_ = true;
-  send(write_features(options_.features), out);
+  send(std::exchange(our_features_, Bytes()), out);
 }
 
 std::optional<ByteView> Link::take(std::size_t n) {
