@@ -156,12 +156,6 @@ def second_identity():
         check("a script can revoke newcomers too", listed(h1) == ["h1", kept], str(listed(h1)))
 
 
-def anonymous_kb(host, process):
-    """Resident memory without the program's code, which is paged in as it first runs."""
-    with open(f"{host.proc()}/{process.pid}/status", encoding="utf-8") as file:
-        return int(re.search(r"RssAnon:\s+(\d+)", file.read())[1])
-
-
 def strangers():
     with sites("site public h1 h2 h3", init=("--join-policy", "weave")) as lab, \
             contextlib.ExitStack() as connections:
@@ -169,7 +163,6 @@ def strangers():
         invite(lab, "h2")
         lab["h2"].weave("stop")
         before = h1.processes()["weaver"]
-        before_kb = anonymous_kb(h1, before)
         for number in range(600):
             # The longest unfinished messages that are accepted, and two that are not.
             start, size = [(b"weave\x02\x03", 512), (b"weave\x01\x02\x01" + b"k" * 32, 2048)][
@@ -179,10 +172,10 @@ def strangers():
                 connections.enter_context(dial(lab, "h3", "h1")).sendall(
                     start + size.to_bytes(4, "big") + bytes(size - 1))
             time.sleep(0.05)
-        grown_kb = anonymous_kb(h1, before) - before_kb
+        after = h1.processes()["weaver"]
         wait_for("256 unfinished connections are kept", 10,
                  lambda: 250 < h1.processes()["weaver"].descriptors - before.descriptors < 262)
-        check("in under 1,800 kB", grown_kb < 1800, grown_kb)
+        check("in under 2 MB", after.resident_kb - before.resident_kb < 2048, f"{before} {after}")
         lab["h2"].weave("launch")
         wait_for("a member reconnects meanwhile", 2, lambda: secret(h1)["connections"] == 1)
 
