@@ -19,6 +19,8 @@ constexpr const char* kPasswordRequired =
     "we have no password, but the peer requires one (encrypted connection)";
 // Consumed bytes are removed from the buffer once there are this many, not one by one.
 constexpr std::size_t kCompactAt = 64 * 1024;
+// A buffer that grew larger is freed when it is empty. The TCP fallback's frames need less.
+constexpr std::size_t kKeptBufferMax = 512UL * 1024;
 
 std::string version_range(unsigned min, unsigned max) {
   return "[" + std::to_string(min) + "," + std::to_string(max) + "]";
@@ -326,8 +328,8 @@ void Link::go_on_after_handshake(Bytes& out) {
 
 std::optional<ByteView> Link::take_frame() {
   // Give back the memory of a large message: most links are idle most of the time.
-  if (available() == 0 && buffer_.capacity() > kCompactAt) {
-    buffer_ = {};
+  if (available() == 0 && buffer_.capacity() > kKeptBufferMax) {
+    buffer_ = Bytes();  // Assigning {} would keep the capacity.
     consumed_ = 0;
   }
   if (available() < 4) return std::nullopt;

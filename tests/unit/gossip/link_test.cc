@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include "tests/unit/allocated_bytes.h"
+
 namespace link_test {
 
 using namespace weft;
@@ -117,6 +119,18 @@ TEST_CASE("link: messages: arrive whole and in order, however the stream is cut"
       CHECK(std::get<Link::Message>(pair.heard_by_b[i + 1]).body == sent[i]);
     }
   }
+}
+
+TEST_CASE("link: messages: the memory of a large message is freed after it was read") {
+  Pair pair({}, {});
+  pair.exchange(kStart);
+  REQUIRE(pair.a.send(Bytes(kMessageMax, Byte{1}), pair.to_b));
+  const std::size_t before = allocated_bytes();
+  pair.b.feed(pair.to_b);
+  REQUIRE(allocated_bytes() > before + kMessageMax / 2);
+  CHECK(pair.b.next(kStart, pair.to_a).has_value());
+  CHECK_FALSE(pair.b.next(kStart, pair.to_a).has_value());
+  CHECK(allocated_bytes() < before + kMessageMax / 100);
 }
 
 TEST_CASE("link: seal: nothing of a message is readable on the wire, and no bit may change") {

@@ -1,30 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 // What an allocator costs: nothing when idle, and bounded memory however much it gives out or
 // hears.
-#include <malloc.h>
-
 #include "gossip/gob/decode_limits.h"
 #include "ipam-crdt/gossip_state_wire.h"
 #include "ipam-crdt/wire_limits.h"
+#include "tests/unit/allocated_bytes.h"
 #include "tests/unit/ipam-crdt/solo.h"
-
-// Of the address sanitizer, if the program is built with it; mallinfo2() knows nothing then.
-// NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming)
-extern "C" std::size_t __sanitizer_get_current_allocated_bytes() __attribute__((weak));
 
 using namespace weft;
 using namespace weft::ipam;
 using namespace weft::ipam::test;
 
 namespace {
-
-bool is_sanitized() {
-  return __sanitizer_get_current_allocated_bytes != nullptr;
-}
-
-std::size_t allocated_bytes() {
-  return is_sanitized() ? __sanitizer_get_current_allocated_bytes() : mallinfo2().uordblks;
-}
 
 PeerName stranger(std::uint64_t number) {
   return PeerName::from_u48(0x020000000000ULL + number);
