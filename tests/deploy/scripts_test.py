@@ -79,13 +79,14 @@ class Toolchain(CopyOfScripts):
 
     def setUp(self):
         super().setUp()
-        for name in ("bash", "dirname", "readlink", "mkdir", "flock", "rm", "touch"):
+        for name in ("bash", "dirname", "readlink", "mkdir", "flock", "rm", "touch", "cut"):
             os.symlink(shutil.which(name), f"{self.tools}/{name}")
         write_script(f"{self.tools}/g++", "echo 12")
 
-    def select(self):
+    def select(self, **variables):
         return subprocess.run(["scripts/toolchain", "gcc"], cwd=self.tree, capture_output=True,
-                              env={"PATH": self.tools, "HOME": self.tree}, text=True, timeout=600)
+                              env={"PATH": self.tools, "HOME": self.tree, **variables}, text=True,
+                              timeout=600)
 
     def test_the_error_says_how_to_get_a_newer_compiler(self):
         done = self.select()
@@ -98,12 +99,28 @@ class Toolchain(CopyOfScripts):
 
     def test_a_failed_download_is_repeated_and_a_complete_one_is_kept(self):
         prefix = f"{self.tree}/.cache/weft-toolchain/gcc"
-        write_script(f"{self.tools}/micromamba", f"mkdir {prefix}; exit 1")
-        self.assertEqual(self.select().returncode, 1)
+        write_script(f"{self.tools}/micromamba", f"mkdir {prefix}; echo no network; exit 1")
+        failed = self.select()
+        self.assertEqual(failed.returncode, 1)
+        self.assertRegex(failed.stderr, "no network\n.*cannot install GCC 16")
         write_script(f"{self.tools}/micromamba", f"mkdir {prefix}")
         self.assertIn(f"{prefix}/bin/", self.select().stdout)
         os.remove(f"{self.tools}/micromamba")
         self.assertIn(f"{prefix}/bin/", self.select().stdout)
+
+    def test_sudo_uses_the_compiler_that_the_user_has_downloaded(self):
+        write_script(f"{self.tools}/micromamba", f"mkdir {self.tree}/.cache/weft-toolchain/gcc")
+        users = self.select().stdout
+        os.remove(f"{self.tools}/micromamba")
+        write_script(f"{self.tools}/getent", f"echo user:x:1000:1000::{self.tree}:/bin/sh")
+        roots = self.select(HOME=f"{self.tree}/root", SUDO_USER="user")
+        self.assertEqual((roots.returncode, roots.stdout), (0, users))
+
+    def test_a_cache_path_with_a_space_is_refused_before_the_download(self):
+        write_script(f"{self.tools}/micromamba", "echo downloading; exit 1")
+        done = self.select(HOME=f"{self.tree}/two words")
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stderr, "^toolchain: .*Set XDG_CACHE_HOME")
 
 
 class BuildLock(CopyOfScripts):
