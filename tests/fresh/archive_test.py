@@ -117,6 +117,11 @@ class Archive(unittest.TestCase):
     def test_without_any_libc(self):
         self.works_on(roots.busybox())
 
+    def test_it_has_the_licenses_of_the_libraries_inside_the_programs(self):
+        names = subprocess.check_output(["tar", "-tzf", self.packed], text=True)
+        for library in ("gcc-runtime", "libnl"):
+            self.assertIn(f"/share/licences/{library}\n", names)
+
     def test_it_refuses_beside_the_debian_package(self):
         with roots.layer(roots.debian("bookworm")) as root:
             with open(f"{root}/var/lib/dpkg/status", "a", encoding="utf-8") as file:
