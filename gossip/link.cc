@@ -190,7 +190,7 @@ trust::LinkCause Link::cause_of_close() const {
 void Link::fail(std::string why) {
   state_ = State::failed;
   error_ = std::move(why);
-  buffer_ = {};
+  buffer_ = Bytes();
   consumed_ = 0;
 }
 
