@@ -116,7 +116,8 @@ def _provide(commit: str, name: str, script: str, *arguments: str) -> str:
         with tempfile.TemporaryDirectory(dir=CACHE) as clone:
             _clone(commit, clone)
             # These releases were built with Debian's own compiler, and package its C++ library.
-            env = dict(os.environ, PATH=f"/usr/bin:{os.environ['PATH']}")
+            env = dict(os.environ, PATH=f"/usr/bin:{os.environ['PATH']}",
+                       LD_LIBRARY_PATH=f"/usr/lib/{os.uname().machine}-linux-gnu")
             builds.run([f"{clone}/{script}", *arguments], env)
             if not os.path.isdir(f"{directory}/{name}"):  # another checkout may have been faster
                 shutil.move(f"{clone}/build/{name}", directory)
