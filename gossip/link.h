@@ -152,7 +152,7 @@ class Link {
   std::size_t consumed_ = 0;  // consumed bytes at the front of the buffer
   std::size_t message_max_ = kMessageMax;
   Bytes our_header_;
-  Bytes our_features_;  // until they are sent; encoded, because that takes a third of the memory
+  Bytes our_features_;  // until they are sent; encoded, because a map needs more memory
   std::optional<crypto::SharedSecret> shared_;  // version 2, until a secret is found
   std::unique_ptr<Handshake> handshake_;        // version 3, until it is complete
   std::optional<crypto::SessionKey> key_;
