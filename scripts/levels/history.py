@@ -2,6 +2,7 @@
 """What the tests take from the repository's history: the releases, and what has changed."""
 import glob
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -113,15 +114,24 @@ def _provide(commit: str, name: str, script: str, *arguments: str) -> str:
     directory = release_directory(commit)
     if directory and not os.path.isdir(f"{directory}/{name}"):
         os.makedirs(directory, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=CACHE) as clone:
+        with (tempfile.TemporaryDirectory(dir=CACHE) as clone,
+              tempfile.TemporaryDirectory() as links):
             _clone(commit, clone)
-            # These releases were built with Debian's own compiler, and package its C++ library.
-            env = dict(os.environ, PATH=f"/usr/bin:{os.environ['PATH']}",
-                       LD_LIBRARY_PATH=f"/usr/lib/{os.uname().machine}-linux-gnu")
-            builds.run([f"{clone}/{script}", *arguments], env)
+            builds.run([f"{clone}/{script}", *arguments], _with_debians_compiler(links))
             if not os.path.isdir(f"{directory}/{name}"):  # another checkout may have been faster
                 shutil.move(f"{clone}/build/{name}", directory)
     return directory and f"{directory}/{name}"
+
+
+def _with_debians_compiler(links: str) -> dict[str, str]:
+    """The environment for a release that uses Debian's own compiler and packages its C++ library.
+    A newer GCC can replace Debian's link to that library, so this makes one in `links`."""
+    files = subprocess.run(["dpkg", "-L", "libstdc++6"], stdout=subprocess.PIPE, text=True,
+                           check=True).stdout.split()
+    library = next(path for path in files if re.search(r"/libstdc\+\+\.so\.6[.\d]+$", path))
+    os.symlink(library, f"{links}/libstdc++.so.6")
+    return dict(os.environ, PATH=f"/usr/bin:{os.environ['PATH']}",
+                LD_LIBRARY_PATH=f"{links}:{os.path.dirname(library)}")
 
 
 def _clone(commit: str, clone: str) -> None:
