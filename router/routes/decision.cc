@@ -13,12 +13,6 @@
 namespace weft::routes {
 namespace {
 
-// A wider route that rejects is there to catch what has no better route, as for private ranges.
-bool has_specific_route(const Host& host, const IpNet& prefix) {
-  const OwnRoute* route = covering_route(host.routes, prefix);
-  return route != nullptr && !is_catch_all(route->to) && !(route->rejects && route->to != prefix);
-}
-
 bool is_gateway(const Wanted& wanted) {
   return std::ranges::any_of(wanted.via, &Gateway::self);
 }
@@ -246,6 +240,12 @@ const OwnRoute* covering_route(const std::vector<OwnRoute>& routes, const IpNet&
     if (covers(route.to, prefix) && (best == nullptr || rank(route) > rank(*best))) best = &route;
   }
   return best;
+}
+
+// A wider route that rejects is there to catch what has no better route, as for private ranges.
+bool has_specific_route(const Host& host, const IpNet& prefix) {
+  const OwnRoute* route = covering_route(host.routes, prefix);
+  return route != nullptr && !is_catch_all(route->to) && !(route->rejects && route->to != prefix);
 }
 
 bool captures(const std::vector<IpNet>& pieces, const std::vector<OwnRoute>& routes,

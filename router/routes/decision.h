@@ -115,6 +115,8 @@ const OwnRoute* covering_route(const std::vector<OwnRoute>& routes, const IpNet&
 inline bool is_catch_all(const IpNet& to) {
   return to.prefix_len() <= 1;
 }
+// Whether the host has a route to all of `prefix`, other than a default route.
+bool has_specific_route(const Host& host, const IpNet& prefix);
 // Whether the host's own packets to `address` enter the overlay by one of `pieces`.
 bool captures(const std::vector<IpNet>& pieces, const std::vector<OwnRoute>& routes,
               const IpAddr& address);

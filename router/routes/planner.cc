@@ -164,11 +164,28 @@ void Planner::expand_lines(TimePoint now) {
   }
 }
 
-Host Planner::protected_host() const {
+// A connection outlives its route by a few seconds. It must not then count as proof that the
+// default route leads to its network, or the containers' packets would leave that way.
+void Planner::ignore_connections_over_own_routes(Host& host) {
+  const auto earlier = std::exchange(connected_over_own_routes_, {});
+  for (Protected& peer : host.protect) {
+    const auto has_peer = [&](const RouteLine& line) {
+      return line.prefix && line.prefix->contains(peer.address);
+    };
+    if (peer.role != Role::connected_peer || std::ranges::none_of(lines_, has_peer)) continue;
+    if (earlier.contains(peer.address) || has_specific_route(host, IpNet::single(peer.address))) {
+      connected_over_own_routes_.insert(peer.address);
+      peer.role = Role::peer;
+    }
+  }
+}
+
+Host Planner::protected_host() {
   Host host = inputs_.host;
   for (const Protected& peer : inputs_.seen_peers) {
     if (!captures(routed_prefixes_, host_.routes, peer.address)) host.protect.push_back(peer);
   }
+  ignore_connections_over_own_routes(host);
   std::ranges::sort(host.protect);
   const auto is_repeated = [](const Protected& a, const Protected& b) {
     return a.address == b.address && to_string(a.role) == to_string(b.role);

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -76,7 +77,8 @@ class Planner {
   Gateway gateway(const std::string& text);
   bool may_serve(TimePoint now, const RouteLine& line, const std::string& text) const;
   void expand_lines(TimePoint now);
-  Host protected_host() const;
+  Host protected_host();
+  void ignore_connections_over_own_routes(Host& host);
   std::optional<std::size_t> choose_exit_line();
   std::vector<Wanted> wanted(TimePoint now);
   void report_as_gateway(TimePoint now, std::vector<Wanted>& wanted);
@@ -93,6 +95,7 @@ class Planner {
   std::vector<TimePoint> added_at_;
   std::vector<std::size_t> first_decision_;
   Host host_;
+  std::set<IpAddr> connected_over_own_routes_;
   std::vector<Decision> decisions_;
   std::vector<IpNet> routed_prefixes_;
   std::optional<trust::GatewayFacts> report_;

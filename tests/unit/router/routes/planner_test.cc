@@ -30,6 +30,7 @@ class Mesh {
     std::string nickname;
     std::vector<OwnRoute> routes{{.to = net("0.0.0.0/0"), .device = "eth0"}};
     std::map<IpNet, IpAddr> installed{};
+    std::vector<Protected> seen_peers{};
     bool runs = true, closed = false, departed = false;
   };
 
@@ -67,6 +68,7 @@ class Mesh {
     Inputs out{.host = {.ranges = {net("10.32.0.0/12")},
                         .bridge_addresses = {net(bridge_of(self).text() + "/12")},
                         .routes = own.routes},
+               .seen_peers = own.seen_peers,
                .kernel = {.forwards_ipv4 = true, .addresses = {bridge_of(self)}},
                .closed = own.closed,
                .installed = own.installed};
@@ -95,6 +97,29 @@ TEST_CASE("planner: a tag's gateway is not listed once it has departed and is go
     mesh.run(10s);
     REQUIRE(mesh.route().wanted.via.size() == 1);
     CHECK(mesh.route().wanted.via.front().label == (number == 2 ? "h3" : "tag:gw"));
+  }
+}
+
+TEST_CASE("planner: a connection over a lost LAN does not turn a subnet route off") {
+  const Protected peer{net("192.168.2.2/32").addr(), Role::connected_peer};
+  for (const std::string prefix : {"192.168.2.0/24", "192.168.0.0/16"}) {
+    CAPTURE(prefix);
+    Mesh mesh(2, prefix + " via h2");
+    mesh[1].routes.push_back(kLan);
+    mesh[1].seen_peers = {peer};
+    mesh.run(1s);
+    mesh[1].routes.pop_back();
+    mesh.run(3s);
+    CHECK(mesh.route().state == State::active);
+    CHECK(captures(mesh.route().pieces, mesh[1].routes, net("192.168.2.50/32").addr()));
+    CHECK_FALSE(captures(mesh.route().pieces, mesh[1].routes, peer.address));
+
+    // A new connection has taken the default route, which therefore leads to that network.
+    mesh[1].seen_peers = {{peer.address, Role::peer}};
+    mesh.run(1s);
+    mesh[1].seen_peers = {peer};
+    mesh.run(1s);
+    CHECK(mesh.route().state == State::local);
   }
 }
 
