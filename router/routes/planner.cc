@@ -173,7 +173,12 @@ void Planner::ignore_connections_over_own_routes(Host& host) {
       return line.prefix && line.prefix->contains(peer.address);
     };
     if (peer.role != Role::connected_peer || std::ranges::none_of(lines_, has_peer)) continue;
-    if (earlier.contains(peer.address) || has_specific_route(host, IpNet::single(peer.address))) {
+    const IpNet single = IpNet::single(peer.address);
+    // A connection goes on if the default route takes over on the same interface.
+    const OwnRoute* route = covering_route(host.routes, single);
+    const bool goes_on = route != nullptr && has_specific_route(host_, single) &&
+                         covering_route(host_.routes, single)->device == route->device;
+    if (has_specific_route(host, single) || (earlier.contains(peer.address) && !goes_on)) {
       connected_over_own_routes_.insert(peer.address);
       peer.role = Role::peer;
     }

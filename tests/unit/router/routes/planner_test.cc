@@ -123,6 +123,18 @@ TEST_CASE("planner: a connection over a lost LAN does not turn a subnet route of
   }
 }
 
+TEST_CASE("planner: a host keeps its own way when a static route through its uplink is deleted") {
+  Mesh mesh(2, "192.168.2.0/24 via h2");
+  mesh[1].routes.push_back({.to = kLan.to, .device = "eth0"});
+  mesh[1].seen_peers = {{net("192.168.2.2/32").addr(), Role::connected_peer}};
+  mesh.run(1s);
+  mesh[1].routes.pop_back();
+  for (int update = 0; update < 3; ++update) {
+    mesh.run(500ms);
+    CHECK(mesh.route().state == State::local);
+  }
+}
+
 TEST_CASE("planner: a gateway that loses a later LAN inside the prefix yields to another one") {
   for (const bool has_standby : {true, false}) {
     Mesh mesh(3, has_standby ? "192.168.0.0/16 via h2,h3" : "192.168.0.0/16 via h2");
