@@ -167,29 +167,36 @@ std::set<int> uplinks_of(Family family, const RouteSurroundings& around) {
   return out;
 }
 
-// When a host loses its own route to a LAN, the kernel takes the default route before weaver has
-// noticed.
-void guard_own_routes(const std::vector<routes::Decision>& decisions,
-                      const RouteSurroundings& around, linux_net::RouteRules& rules) {
-  const std::set<int> uplinks = uplinks_of(rules.range.family(), around);
+// The networks that the host reaches by routes of its own, although a subnet route covers them.
+std::vector<IpNet> own_routed_networks(const std::vector<routes::Decision>& decisions,
+                                       const RouteSurroundings& around,
+                                       const linux_net::RouteRules& rules) {
+  std::vector<IpNet> out = rules.subnet_guard.except;
   for (const routes::Decision& decision : decisions) {
     const IpNet& prefix = decision.wanted.prefix;
     if (prefix.family() != rules.range.family() || decision.state == routes::State::unused ||
         !decision.pieces.empty())
       continue;
-    const auto leads_there = [&](const IpNet& to) {
-      return !routes::is_catch_all(to) && to.overlaps(prefix);
-    };
     const routes::OwnRoute* own = routes::covering_route(around.own_routes, prefix);
-    if (own == nullptr || !leads_there(own->to) ||
-        std::ranges::any_of(around.policy_routes, leads_there))
-      continue;
-    for (const int uplink : uplinks) {
-      const bool behind =
-          std::ranges::any_of(around.own_routes, [&](const routes::OwnRoute& route) {
-            return (route.link == uplink || route.link == 0) && leads_there(route.to);
-          });
-      if (!behind) rules.not_behind[uplink].push_back(prefix);
+    if (own != nullptr && !routes::is_catch_all(own->to)) out.push_back(prefix);
+  }
+  return out;
+}
+
+// When a host loses its own route to a LAN, the kernel takes the default route before weaver has
+// noticed.
+void guard_own_routes(const std::vector<routes::Decision>& decisions,
+                      const RouteSurroundings& around, linux_net::RouteRules& rules) {
+  const std::vector<IpNet> networks = own_routed_networks(decisions, around, rules);
+  for (const int uplink : uplinks_of(rules.range.family(), around)) {
+    std::vector<IpNet> behind = around.policy_routes;
+    for (const routes::OwnRoute& route : around.own_routes) {
+      if (route.link == uplink || route.link == 0) behind.push_back(route.to);
+    }
+    std::erase_if(behind, routes::is_catch_all);
+    for (const IpNet& network : networks) {
+      if (std::ranges::none_of(behind, [&](const IpNet& to) { return to.overlaps(network); }))
+        rules.not_behind[uplink].push_back(network);
     }
   }
   for (auto& [uplink, nets] : rules.not_behind)
@@ -324,6 +331,7 @@ RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const Rout
       rules.routeless = of_family(family, around.routeless);
     const auto tracks = around.tracks_bridged.find(family);
     add_decisions(decisions, tracks != around.tracks_bridged.end() && tracks->second, rules);
+    if (!except_own_networks(around, rules)) plan.unguarded = true;
     if (!around.bridge_addresses.empty()) guard_own_routes(decisions, around, rules);
     plan_reply_paths(decisions, settings.access.has_value(), around, rules, plan.routes);
     if (family == Family::ipv4) plan.loose_rp_filter = rules.has_reply_paths();
@@ -331,7 +339,6 @@ RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const Rout
         !rules.has_reply_paths()) {
       continue;
     }
-    if (!except_own_networks(around, rules)) plan.unguarded = true;
     // No other runtime starts containers on the bridge without weaver.
     if (settings.docker_block) plan.boot_guard += linux_net::render_boot_guard(rules);
     plan.tables.emplace(family, std::move(rules));

@@ -84,6 +84,18 @@ TEST_CASE("route plan: a gateway guards only the networks that are not behind it
   CHECK(text.find("meta oif 2") < text.find("192.168.2.0/24 } accept"));
 }
 
+TEST_CASE("route plan: a host's own network inside a route must not be sought on its uplink") {
+  RoutedHost host;
+  host.use("192.168.0.0/16");
+  host.around.own_routes = {{.to = prefix_of("0.0.0.0/0"), .link = 2},
+                            {.to = prefix_of("192.168.1.0/24"), .link = 2},
+                            {.to = prefix_of("192.168.2.0/24"), .link = 3},
+                            {.to = prefix_of("172.20.0.0/24"), .link = 4}};
+  host.around.policy_routes = {prefix_of("192.168.3.0/24")};
+  const std::map<int, std::vector<IpNet>> expected{{2, {prefix_of("192.168.2.0/24")}}};
+  CHECK(host.plan().tables.at(Family::ipv4).not_behind == expected);
+}
+
 TEST_CASE("route plan: src_valid_mark is set only where rp_filter would drop") {
   RoutedHost host;
   host.around.rp_filters = {{"a", ReversePathFilter::off},
