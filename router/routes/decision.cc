@@ -203,7 +203,7 @@ Decision decide_one(const Wanted& wanted, const std::vector<Wanted>& all, const 
 }  // namespace
 
 std::string_view to_string(Role role) {
-  constexpr std::array<std::string_view, 4> kNames{"peer", "peer", "DNS server", "proxy"};
+  constexpr std::array<std::string_view, 5> kNames{"peer", "peer", "peer", "DNS server", "proxy"};
   return kNames.at(static_cast<std::size_t>(role));
 }
 

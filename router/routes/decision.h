@@ -56,7 +56,13 @@ struct OwnRoute {
   friend bool operator==(const OwnRoute&, const OwnRoute&) = default;
 };
 
-enum class Role : std::uint8_t { connected_peer, peer, dns_server, proxy };
+enum class Role : std::uint8_t {
+  connected_peer,
+  peer,
+  lan_peer,  // a peer that this host last reached by a route other than the default route
+  dns_server,
+  proxy,
+};
 std::string_view to_string(Role role);
 
 // An address that this host must go on reaching without the overlay.

@@ -34,6 +34,11 @@ std::vector<IpNet> prefixes_of(const RouteLine& line, const std::vector<IpNet>& 
   return out;
 }
 
+bool is_inside_a_route(const std::vector<RouteLine>& lines, const IpAddr& address) {
+  return std::ranges::any_of(
+      lines, [&](const RouteLine& line) { return line.prefix && line.prefix->contains(address); });
+}
+
 }  // namespace
 
 Planner::Planner(TimePoint now, PeerName self, std::string nickname, RouteMemory memory)
@@ -169,10 +174,7 @@ void Planner::expand_lines(TimePoint now) {
 void Planner::ignore_connections_over_own_routes(Host& host) {
   const auto earlier = std::exchange(connected_over_own_routes_, {});
   for (Protected& peer : host.protect) {
-    const auto has_peer = [&](const RouteLine& line) {
-      return line.prefix && line.prefix->contains(peer.address);
-    };
-    if (peer.role != Role::connected_peer || std::ranges::none_of(lines_, has_peer)) continue;
+    if (peer.role != Role::connected_peer || !is_inside_a_route(lines_, peer.address)) continue;
     const IpNet single = IpNet::single(peer.address);
     // A connection goes on if the default route takes over on the same interface.
     const OwnRoute* route = covering_route(host.routes, single);
@@ -181,6 +183,18 @@ void Planner::ignore_connections_over_own_routes(Host& host) {
     if (has_specific_route(host, single) || (earlier.contains(peer.address) && !goes_on)) {
       connected_over_own_routes_.insert(peer.address);
       peer.role = Role::peer;
+    }
+  }
+}
+
+// The mark outlasts the route, until a connection shows that the default route leads to the peer.
+void Planner::mark_lan_peers(Host& host) {
+  for (Protected& peer : host.protect) {
+    if (peer.role != Role::peer || !is_inside_a_route(lines_, peer.address)) continue;
+    if (previous_memory_.lan_peers.contains(peer.address) ||
+        has_specific_route(host, IpNet::single(peer.address))) {
+      memory_.lan_peers.insert(peer.address);
+      peer.role = Role::lan_peer;
     }
   }
 }
@@ -197,6 +211,7 @@ Host Planner::protected_host() {
   };
   host.protect.erase(std::unique(host.protect.begin(), host.protect.end(), is_repeated),
                      host.protect.end());
+  mark_lan_peers(host);
   return host;
 }
 

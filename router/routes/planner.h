@@ -79,6 +79,7 @@ class Planner {
   void expand_lines(TimePoint now);
   Host protected_host();
   void ignore_connections_over_own_routes(Host& host);
+  void mark_lan_peers(Host& host);
   std::optional<std::size_t> choose_exit_line();
   std::vector<Wanted> wanted(TimePoint now);
   void report_as_gateway(TimePoint now, std::vector<Wanted>& wanted);

@@ -19,6 +19,7 @@ struct RouteMemory {
   // that last matched.
   std::string exit_word{};
   PeerName exit_client{};
+  std::set<IpAddr> lan_peers{};  // see Role::lan_peer; only those inside a route's prefix
   friend bool operator==(const RouteMemory&, const RouteMemory&) = default;
 };
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Routes and exit hosts fail closed, and the status names what is in their way."""
+import errno
 import os
 import shutil
 import socket
@@ -133,6 +134,37 @@ def client_without_carrier():
         reaches("and its own cable if that returns without weaver", "h1", office)
 
 
+def peer_on_a_lost_lan():
+    """The default route leads to a stranger with the address that the peer has on the LAN."""
+    peer = "192.168.2.2"
+
+    def is_rejected():
+        try:
+            seen_as(ns("p1"), stranger, peer)
+        except OSError as error:
+            return error.errno == errno.EHOSTUNREACH
+        return False
+
+    with running("--hosts", "3"):
+        make_lan(2, 1, 2, 3)
+        stranger = make_lan(7, 1)
+        netns.ip(stranger, f"addr add {peer}/32 dev lo")
+        sh("h1", "ip route add default via 192.168.7.50")
+        restart("h1", "--", peer)
+        add(LAN, "via", "h3")
+        reaches("a container reaches the peer over the LAN", "p1", ns("h2"), peer)
+        sh("h1", "ip link set lan2 down")
+        wait_for("without the LAN, the route excludes the peer", 15,
+                 lambda: f"except {peer} (peer)" in weave("h1", "route").stdout)
+        wait_for("the container's packets for it are rejected", 3, is_rejected)
+        reaches("the host's own still take the default route", "h1", stranger, peer)
+        restart("h1", "--", peer)
+        reaches("after a restart, the gateway is used", "p1", ns("h3"), "192.168.2.3")
+        wait_for("and the packets are still rejected", 3, is_rejected)
+        sh("h1", "ip link set lan2 up")
+        reaches("with the LAN, the container reaches the peer again", "p1", ns("h2"), peer)
+
+
 def stream_to_another_subnet():
     """Only the LAN sends, and no gateway has an address in the container's subnet."""
     def open_socket(where):
@@ -163,4 +195,4 @@ def stream_to_another_subnet():
 
 
 main(no_leaks, many_kernel_routes, gateways, changes, client_without_carrier,
-     stream_to_another_subnet)
+     peer_on_a_lost_lan, stream_to_another_subnet)

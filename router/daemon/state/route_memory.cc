@@ -8,8 +8,9 @@
 namespace weft::daemon {
 namespace {
 
-// A peer name follows. Older versions skip the row.
-constexpr std::string_view kExitSubject = "exit ";
+// Older versions skip these rows.
+constexpr std::string_view kExitSubject = "exit ";     // a peer name follows
+constexpr std::string_view kLanPeerSubject = "peer ";  // an address follows
 
 }  // namespace
 
@@ -27,6 +28,9 @@ Result<> read_route_memory(sqlite3* db, RouteMemory& memory) {
       memory.exit_client =
           PeerName::parse(row.text(0).substr(kExitSubject.size())).value_or(PeerName());
       memory.exit_word = row.text(1);
+    } else if (row.text(0).starts_with(kLanPeerSubject)) {
+      if (const auto address = IpAddr::parse(row.text(0).substr(kLanPeerSubject.size())))
+        memory.lan_peers.insert(*address);
     }
   }
   if (row.failed()) return row.error();
@@ -47,6 +51,9 @@ bool put_route_memory(sqlite3* db, const RouteMemory& memory) {
   if (!memory.exit_word.empty() &&
       !put(std::string(kExitSubject) + memory.exit_client.text(), memory.exit_word)) {
     return false;
+  }
+  for (const IpAddr& address : memory.lan_peers) {
+    if (!put(std::string(kLanPeerSubject) + address.text(), "")) return false;
   }
   return std::ranges::all_of(memory.needs_own_route,
                              [&](const IpNet& prefix) { return put(prefix.text(), ""); }) &&

@@ -59,6 +59,17 @@ void add_untracked(const std::vector<IpNet>& routed, linux_net::RouteRules& rule
   }
 }
 
+// The host goes on dialing a peer on a lost LAN, but containers' packets for it would be sent
+// unencrypted by the default route. They may still need it as their DNS server or proxy.
+void guard_lan_peers(const std::vector<routes::Protected>& spared, linux_net::RouteRules& rules) {
+  for (const routes::Protected& one : spared) {
+    if (one.role == routes::Role::lan_peer &&
+        std::ranges::count(spared, one.address, &routes::Protected::address) == 1) {
+      rules.subnet_guard.to.push_back(IpNet::single(one.address));
+    }
+  }
+}
+
 // `rules` has the destinations that are not masqueraded.
 void add_decisions(const std::vector<routes::Decision>& decisions, bool tracks_bridged,
                    linux_net::RouteRules& rules) {
@@ -74,6 +85,7 @@ void add_decisions(const std::vector<routes::Decision>& decisions, bool tracks_b
     }
     rules.routed.push_back(prefix);
     std::ranges::copy(decision.pieces, std::back_inserter(rules.subnet_guard.to));
+    guard_lan_peers(decision.spared, rules);
     if (!tracks_bridged) add_untracked(routes::without_nested(decision, decisions), rules);
   }
 }

@@ -96,6 +96,20 @@ TEST_CASE("route plan: a host's own network inside a route must not be sought on
   CHECK(host.plan().tables.at(Family::ipv4).not_behind == expected);
 }
 
+TEST_CASE("route plan: of the excluded addresses, only peers on a lost LAN are guarded") {
+  using routes::Role;
+  RoutedHost host;
+  host.use("192.168.2.0/24");
+  host.decisions.front().pieces = {prefix_of("192.168.2.128/25")};
+  host.decisions.front().spared = {{ip_of("192.168.2.1"), Role::lan_peer},
+                                   {ip_of("192.168.2.1"), Role::dns_server},
+                                   {ip_of("192.168.2.2"), Role::lan_peer},
+                                   {ip_of("192.168.2.3"), Role::peer},
+                                   {ip_of("192.168.2.4"), Role::proxy}};
+  const std::vector<IpNet> expected{prefix_of("192.168.2.2/32"), prefix_of("192.168.2.128/25")};
+  CHECK(host.plan().tables.at(Family::ipv4).subnet_guard.to == expected);
+}
+
 TEST_CASE("route plan: src_valid_mark is set only where rp_filter would drop") {
   RoutedHost host;
   host.around.rp_filters = {{"a", ReversePathFilter::off},

@@ -123,6 +123,27 @@ TEST_CASE("planner: a connection over a lost LAN does not turn a subnet route of
   }
 }
 
+TEST_CASE("planner: a peer counts as one of a lost LAN until the default route has reached it") {
+  const IpAddr address = net("192.168.2.2/32").addr();
+  Mesh mesh(2, "192.168.2.0/24 via h2");
+  const auto see = [&](Role role) {
+    mesh[1].seen_peers = {{address, role}};
+    mesh.run(1s);
+    return mesh.route().spared;
+  };
+  const std::vector<Protected> plain{{address, Role::peer}}, on_lan{{address, Role::lan_peer}};
+  CHECK(see(Role::peer) == plain);
+  mesh[1].routes.push_back(kLan);
+  see(Role::connected_peer);
+  mesh[1].routes.pop_back();
+  CHECK(see(Role::connected_peer) == on_lan);
+  CHECK(see(Role::peer) == on_lan);
+  mesh.start(1, "h1", mesh[1].planner.memory());
+  CHECK(see(Role::peer) == on_lan);
+  see(Role::connected_peer);
+  CHECK(see(Role::peer) == plain);
+}
+
 TEST_CASE("planner: a host keeps its own way when a static route through its uplink is deleted") {
   Mesh mesh(2, "192.168.2.0/24 via h2");
   mesh[1].routes.push_back({.to = kLan.to, .device = "eth0"});
