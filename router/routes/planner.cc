@@ -14,6 +14,11 @@
 namespace weft::routes {
 namespace {
 
+// A new route of the host's is noticed within this time.
+constexpr std::chrono::seconds kRouteNoticed{3};
+// A dead connection is closed within this time, also on a link without swift.
+constexpr std::chrono::seconds kDeadConnectionClosed{75};
+
 // That of the route's widest piece.
 std::optional<IpAddr> installed_hop(const std::map<IpNet, IpAddr>& installed, const IpNet& prefix) {
   const std::pair<const IpNet, IpAddr>* widest = nullptr;
@@ -64,7 +69,7 @@ bool Planner::update(TimePoint now, Inputs inputs) {
   inputs_ = std::move(inputs);
   previous_memory_ = std::exchange(memory_, {});
   expand_lines(now);
-  Host host = protected_host();
+  Host host = protected_host(now);
   std::vector<Wanted> next = wanted(now);
   report_as_gateway(now, next);
   const bool changed =
@@ -169,21 +174,29 @@ void Planner::expand_lines(TimePoint now) {
   }
 }
 
-// A connection outlives its route by a few seconds. It must not then count as proof that the
+// A connection outlives its route until it times out. It must not then count as proof that the
 // default route leads to its network, or the containers' packets would leave that way.
-void Planner::ignore_connections_over_own_routes(Host& host) {
-  const auto earlier = std::exchange(connected_over_own_routes_, {});
+void Planner::ignore_connections_over_own_routes(TimePoint now, Host& host) {
+  using Way = Connection::Way;
+  const auto earlier = std::exchange(connections_, {});
   for (Protected& peer : host.protect) {
     if (peer.role != Role::connected_peer || !is_inside_a_route(lines_, peer.address)) continue;
+    const auto known = earlier.find(peer.address);
+    Connection connection = known == earlier.end() ? Connection{.since = now} : known->second;
     const IpNet single = IpNet::single(peer.address);
-    // A connection goes on if the default route takes over on the same interface.
-    const OwnRoute* route = covering_route(host.routes, single);
-    const bool goes_on = route != nullptr && has_specific_route(host_, single) &&
-                         covering_route(host_.routes, single)->device == route->device;
-    if (has_specific_route(host, single) || (earlier.contains(peer.address) && !goes_on)) {
-      connected_over_own_routes_.insert(peer.address);
-      peer.role = Role::peer;
+    const bool has_own_route = has_specific_route(host, single);
+    if (!has_own_route) {
+      // A connection goes on if the default route takes over on the same interface.
+      const OwnRoute* route = covering_route(host.routes, single);
+      const bool goes_on = route != nullptr && has_specific_route(host_, single) &&
+                           covering_route(host_.routes, single)->device == route->device;
+      const auto doubt = connection.way == Way::own_route ? kDeadConnectionClosed : kRouteNoticed;
+      if (goes_on || now >= connection.since + doubt) connection.way = Way::default_route;
+    } else if (connection.way != Way::default_route) {
+      connection = {.way = Way::own_route, .since = now};
     }
+    connections_[peer.address] = connection;
+    if (has_own_route || connection.way == Way::own_route) peer.role = Role::peer;
   }
 }
 
@@ -199,12 +212,12 @@ void Planner::mark_lan_peers(Host& host) {
   }
 }
 
-Host Planner::protected_host() {
+Host Planner::protected_host(TimePoint now) {
   Host host = inputs_.host;
   for (const Protected& peer : inputs_.seen_peers) {
     if (!captures(routed_prefixes_, host_.routes, peer.address)) host.protect.push_back(peer);
   }
-  ignore_connections_over_own_routes(host);
+  ignore_connections_over_own_routes(now, host);
   std::ranges::sort(host.protect);
   const auto is_repeated = [](const Protected& a, const Protected& b) {
     return a.address == b.address && to_string(a.role) == to_string(b.role);

@@ -6,7 +6,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -69,6 +68,13 @@ class Planner {
   const RouteMemory& memory() const { return memory_; }
 
  private:
+  // What is known of the way that a connection to a peer inside a route's prefix takes.
+  struct Connection {
+    enum class Way : std::uint8_t { unknown, own_route, default_route };
+    Way way = Way::unknown;
+    TimePoint since;  // when it appeared, or last had a route of the host's own
+  };
+
   bool is_self(const std::string& text) const;
   PeerName find_host(const std::string& text) const;
   std::vector<PeerName> namesakes_of_absent(PeerName name) const;
@@ -77,8 +83,8 @@ class Planner {
   Gateway gateway(const std::string& text);
   bool may_serve(TimePoint now, const RouteLine& line, const std::string& text) const;
   void expand_lines(TimePoint now);
-  Host protected_host();
-  void ignore_connections_over_own_routes(Host& host);
+  Host protected_host(TimePoint now);
+  void ignore_connections_over_own_routes(TimePoint now, Host& host);
   void mark_lan_peers(Host& host);
   std::optional<std::size_t> choose_exit_line();
   std::vector<Wanted> wanted(TimePoint now);
@@ -96,7 +102,7 @@ class Planner {
   std::vector<TimePoint> added_at_;
   std::vector<std::size_t> first_decision_;
   Host host_;
-  std::set<IpAddr> connected_over_own_routes_;
+  std::map<IpAddr, Connection> connections_;
   std::vector<Decision> decisions_;
   std::vector<IpNet> routed_prefixes_;
   std::optional<trust::GatewayFacts> report_;

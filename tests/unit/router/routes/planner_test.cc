@@ -144,6 +144,30 @@ TEST_CASE("planner: a peer counts as one of a lost LAN until the default route h
   CHECK(see(Role::peer) == plain);
 }
 
+TEST_CASE("planner: a passing route does not make a host doubt a connection by its default route") {
+  Mesh mesh(2, "192.168.2.0/24 via h2");
+  mesh[1].seen_peers = {{net("192.168.2.2/32").addr(), Role::connected_peer}};
+  mesh.run(5s);
+  mesh[1].routes.push_back({.to = net("192.168.0.0/16"), .device = "vpn"});
+  mesh.run(5s);
+  mesh[1].routes.pop_back();
+  mesh.run(500ms);
+  CHECK(mesh.route().state == State::local);
+}
+
+TEST_CASE("planner: a connection that survives the loss of a LAN counts after any timeout") {
+  Mesh mesh(2, "192.168.2.0/24 via h2");
+  mesh[1].seen_peers = {{net("192.168.2.2/32").addr(), Role::connected_peer}};
+  mesh.run(1s);  // the connection appears before its route has been noticed
+  mesh[1].routes.push_back(kLan);
+  mesh.run(5min);
+  mesh[1].routes.pop_back();
+  mesh.run(70s);
+  CHECK(mesh.route().state == State::active);
+  mesh.run(10s);
+  CHECK(mesh.route().state == State::local);
+}
+
 TEST_CASE("planner: a host keeps its own way when a static route through its uplink is deleted") {
   Mesh mesh(2, "192.168.2.0/24 via h2");
   mesh[1].routes.push_back({.to = kLan.to, .device = "eth0"});
