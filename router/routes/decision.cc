@@ -213,6 +213,13 @@ std::string_view to_string(State state) {
   return kNames.at(static_cast<std::size_t>(state));
 }
 
+// The host goes on dialing a peer on a lost LAN, but containers' packets for it would be sent
+// unencrypted by the default route. They may still need it as their DNS server or proxy.
+bool Decision::rejects(const Protected& one) const {
+  return one.role == Role::lan_peer &&
+         std::ranges::count(spared, one.address, &Protected::address) == 1;
+}
+
 std::vector<Decision> decide(const std::vector<Wanted>& wanted, const Host& host) {
   std::vector<Decision> out;
   out.reserve(wanted.size());

@@ -107,6 +107,8 @@ struct Decision {
 
   bool is_default() const { return wanted.prefix.prefix_len() == 0; }
   bool is_our_exit() const { return is_default() && !pieces.empty(); }
+  // Whether containers' packets for one of `spared` are rejected.
+  bool rejects(const Protected& one) const;
 };
 
 // One decision for each, in their order.

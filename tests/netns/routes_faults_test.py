@@ -155,7 +155,7 @@ def peer_on_a_lost_lan():
         reaches("a container reaches the peer over the LAN", "p1", ns("h2"), peer)
         sh("h1", "ip link set lan2 down")
         wait_for("without the LAN, the route excludes the peer", 15,
-                 lambda: f"except {peer} (peer)" in weave("h1", "route").stdout)
+                 lambda: f"except {peer} (peer on a lost" in weave("h1", "route").stdout)
         wait_for("the container's packets for it are rejected", 3, is_rejected)
         reaches("the host's own still take the default route", "h1", stranger, peer)
         restart("h1", "--", peer)

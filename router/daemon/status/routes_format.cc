@@ -197,8 +197,10 @@ std::string route_text(const routes::Decision& decision) {
   if (!decision.wanted.masquerade) parts.emplace_back("not masqueraded");
   std::vector<std::string> spared;
   spared.reserve(decision.spared.size());
-  for (const routes::Protected& one : decision.spared)
-    spared.push_back(one.address.text() + " (" + std::string(to_string(one.role)) + ")");
+  for (const routes::Protected& one : decision.spared) {
+    spared.push_back(one.address.text() + " (" + std::string(to_string(one.role)) +
+                     (decision.rejects(one) ? " on a lost network, rejected)" : ")"));
+  }
   if (!spared.empty()) parts.push_back("except " + join(spared, ", "));
   return join(parts, "; ");
 }

@@ -59,17 +59,6 @@ void add_untracked(const std::vector<IpNet>& routed, linux_net::RouteRules& rule
   }
 }
 
-// The host goes on dialing a peer on a lost LAN, but containers' packets for it would be sent
-// unencrypted by the default route. They may still need it as their DNS server or proxy.
-void guard_lan_peers(const std::vector<routes::Protected>& spared, linux_net::RouteRules& rules) {
-  for (const routes::Protected& one : spared) {
-    if (one.role == routes::Role::lan_peer &&
-        std::ranges::count(spared, one.address, &routes::Protected::address) == 1) {
-      rules.subnet_guard.to.push_back(IpNet::single(one.address));
-    }
-  }
-}
-
 // `rules` has the destinations that are not masqueraded.
 void add_decisions(const std::vector<routes::Decision>& decisions, bool tracks_bridged,
                    linux_net::RouteRules& rules) {
@@ -77,6 +66,9 @@ void add_decisions(const std::vector<routes::Decision>& decisions, bool tracks_b
     const IpNet& prefix = decision.wanted.prefix;
     if (prefix.family() != rules.range.family()) continue;
     if (decision.state == routes::State::gateway) rules.served.push_back(prefix);
+    for (const routes::Protected& one : decision.spared) {
+      if (decision.rejects(one)) rules.subnet_guard.to.push_back(IpNet::single(one.address));
+    }
     if (decision.pieces.empty()) continue;
     if (decision.is_default()) {
       rules.exit = true;
@@ -85,7 +77,6 @@ void add_decisions(const std::vector<routes::Decision>& decisions, bool tracks_b
     }
     rules.routed.push_back(prefix);
     std::ranges::copy(decision.pieces, std::back_inserter(rules.subnet_guard.to));
-    guard_lan_peers(decision.spared, rules);
     if (!tracks_bridged) add_untracked(routes::without_nested(decision, decisions), rules);
   }
 }
@@ -195,6 +186,13 @@ std::vector<IpNet> own_routed_networks(const std::vector<routes::Decision>& deci
   return out;
 }
 
+// `sorted` is a result of routes::outermost().
+bool overlaps_any(const std::vector<IpNet>& sorted, const IpNet& net) {
+  const auto next = std::ranges::lower_bound(sorted, net);
+  return (next != sorted.end() && next->overlaps(net)) ||
+         (next != sorted.begin() && std::prev(next)->overlaps(net));
+}
+
 // When a host loses its own route to a LAN, the kernel takes the default route before weaver has
 // noticed.
 void guard_own_routes(const std::vector<routes::Decision>& decisions,
@@ -206,9 +204,9 @@ void guard_own_routes(const std::vector<routes::Decision>& decisions,
       if (route.link == uplink || route.link == 0) behind.push_back(route.to);
     }
     std::erase_if(behind, routes::is_catch_all);
+    behind = routes::outermost(std::move(behind));
     for (const IpNet& network : networks) {
-      if (std::ranges::none_of(behind, [&](const IpNet& to) { return to.overlaps(network); }))
-        rules.not_behind[uplink].push_back(network);
+      if (!overlaps_any(behind, network)) rules.not_behind[uplink].push_back(network);
     }
   }
   for (auto& [uplink, nets] : rules.not_behind)
@@ -348,7 +346,7 @@ RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const Rout
     plan_reply_paths(decisions, settings.access.has_value(), around, rules, plan.routes);
     if (family == Family::ipv4) plan.loose_rp_filter = rules.has_reply_paths();
     if (!rules.exit && rules.routed.empty() && rules.served.empty() && rules.not_behind.empty() &&
-        !rules.has_reply_paths()) {
+        rules.subnet_guard.to.empty() && !rules.has_reply_paths()) {
       continue;
     }
     // No other runtime starts containers on the bridge without weaver.

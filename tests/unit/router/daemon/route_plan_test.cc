@@ -90,6 +90,11 @@ TEST_CASE("route plan: a host's own network inside a route must not be sought on
   host.around.own_routes = {{.to = prefix_of("0.0.0.0/0"), .link = 2},
                             {.to = prefix_of("192.168.1.0/24"), .link = 2},
                             {.to = prefix_of("192.168.2.0/24"), .link = 3},
+                            {.to = prefix_of("192.168.4.0/24"), .link = 3},
+                            {.to = prefix_of("192.168.4.64/26"), .link = 2},
+                            {.to = prefix_of("192.168.8.0/22"), .link = 2},
+                            {.to = prefix_of("192.168.8.0/24"), .link = 2},
+                            {.to = prefix_of("192.168.9.0/24"), .link = 3},
                             {.to = prefix_of("172.20.0.0/24"), .link = 4}};
   host.around.policy_routes = {prefix_of("192.168.3.0/24")};
   const std::map<int, std::vector<IpNet>> expected{{2, {prefix_of("192.168.2.0/24")}}};
@@ -108,6 +113,8 @@ TEST_CASE("route plan: of the excluded addresses, only peers on a lost LAN are g
                                    {ip_of("192.168.2.4"), Role::proxy}};
   const std::vector<IpNet> expected{prefix_of("192.168.2.2/32"), prefix_of("192.168.2.128/25")};
   CHECK(host.plan().tables.at(Family::ipv4).subnet_guard.to == expected);
+  host.decisions.front().pieces.clear();  // as if the route were for one address
+  CHECK(host.plan().tables.at(Family::ipv4).subnet_guard.to == std::vector{expected.front()});
 }
 
 TEST_CASE("route plan: src_valid_mark is set only where rp_filter would drop") {
