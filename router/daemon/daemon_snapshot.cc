@@ -229,6 +229,7 @@ void Daemon::add_own_conditions(Conditions& out) const {
 }
 
 Snapshot Daemon::snapshot(gossip::Detail detail) {
+  if (routes_) routes_->read_drop_counters();
   Snapshot s = observed(detail);
   health_->update(s);
   add_conditions(s);

@@ -334,7 +334,12 @@ host_watch::Finding MeshRoutes::install() {
   return found;
 }
 
-RoutesStatus MeshRoutes::status() {
+void MeshRoutes::read_drop_counters() {
+  for (const Family family : kFamilies)
+    counters_.read(parts_.loop.now(), family);
+}
+
+RoutesStatus MeshRoutes::status() const {
   const peer::ConfigNews& news = parts_.config.news();
   const auto* document = news.document(trust::ConfigKind::routes);
   RoutesStatus out{.decisions = decisions(),
@@ -348,8 +353,6 @@ RoutesStatus MeshRoutes::status() {
                    .bypassing = bypassing_};
   for (const auto& [name, client] : planner_.replaced_clients())
     out.replaced_clients.push_back({name, client.nickname, client.other_exit});
-  for (const Family family : kFamilies)
-    counters_.read(parts_.loop.now(), family);
   out.filter_drops = counters_.totals();
   for (const auto& [device, address] : bridges_.addresses) {
     if (parts_.docker.block() && counters_.has_dropped_recently(device, address.family()))

@@ -53,7 +53,9 @@ class MeshRoutes {
   Result<void, Failure> start();
   // Call it after the bridge's part, which must be repaired first. Outlives `watcher`.
   void watch(host_watch::HostWatcher& watcher);
-  RoutesStatus status();
+  // Otherwise, status() has the counts of the table's last periodic check.
+  void read_drop_counters();
+  RoutesStatus status() const;
   const std::vector<routes::Decision>& decisions() const { return planner_.decisions(); }
   // Fails only for IPv4. The watcher reports a kernel without NAT for IPv6.
   Result<void, Failure> update_nat();
