@@ -13,7 +13,7 @@ import time
 
 import map_sample
 from browser import browser
-from harness import (check, cpu_seconds, in_pod, lab, main, netns, pod_address, resident_mb,
+from harness import (alone, check, cpu_seconds, in_pod, lab, main, netns, pod_address, resident_mb,
                      running, state, wait_for)
 from map_page import SHOTS, headline, named_by, sample_hosts, texts
 
@@ -121,11 +121,9 @@ def unseen():
     time.sleep(1)
     openings.by(weaver)
     ask("h1")
-    before = cpu_seconds("h1")
     time.sleep(QUIET_SECONDS)
-    share, size = 100 * (cpu_seconds("h1") - before) / QUIET_SECONDS, resident_mb("h1")
+    size = resident_mb("h1")
     check("nobody looks: it enters none, though hosts were asked for", not openings.by(weaver))
-    check("nobody looks: weaver takes less than 0.2 % of a core", share < 0.2, f"{share:.2f} %")
     check("nobody looks: and less than 20 MB", size < 20, f"{size:.1f} MB")
     os.close(openings.fd)
 
@@ -201,4 +199,20 @@ def whole():
         drawn()
 
 
-main(whole)
+@alone
+def idle_cost():
+    """Beside other tests, each wakeup finds cold caches and takes more CPU time."""
+    with running("--hosts", "3", "--topology", "line", "--password", "x"):
+        wait_for("h1 reaches h3 through h2", 30,
+                 lambda: (body := ask("h1")[2]) and json.loads(body)["relayed"])
+        lab("weave", "h1", "forget", "10.99.0.3")
+        lab("weave", "h3", "forget", "10.99.0.1")
+        lab("weave", "h1", "map")
+        time.sleep(QUIET_SECONDS)
+        before = cpu_seconds("h1")
+        time.sleep(QUIET_SECONDS)
+        share = 100 * (cpu_seconds("h1") - before) / QUIET_SECONDS
+        check("after a map, weaver takes less than 0.2 % of a core", share < 0.2, f"{share:.2f} %")
+
+
+main(whole, idle_cost)
