@@ -126,6 +126,7 @@ TEST_CASE("planner: a connection over a lost LAN does not turn a subnet route of
 TEST_CASE("planner: a peer counts as one of a lost LAN until the default route has reached it") {
   const IpAddr address = net("192.168.2.2/32").addr();
   Mesh mesh(2, "192.168.2.0/24 via h2");
+  mesh.start(1, "h1");  // a peer that appears behind an installed route is ignored
   const auto see = [&](Role role) {
     mesh[1].seen_peers = {{address, role}};
     mesh.run(1s);
@@ -146,6 +147,7 @@ TEST_CASE("planner: a peer counts as one of a lost LAN until the default route h
 
 TEST_CASE("planner: a passing route does not make a host doubt a connection by its default route") {
   Mesh mesh(2, "192.168.2.0/24 via h2");
+  mesh.start(1, "h1");  // a peer that appears behind an installed route is ignored
   mesh[1].seen_peers = {{net("192.168.2.2/32").addr(), Role::connected_peer}};
   mesh.run(5s);
   mesh[1].routes.push_back({.to = net("192.168.0.0/16"), .device = "vpn"});
@@ -157,6 +159,7 @@ TEST_CASE("planner: a passing route does not make a host doubt a connection by i
 
 TEST_CASE("planner: a connection that survives the loss of a LAN counts after any timeout") {
   Mesh mesh(2, "192.168.2.0/24 via h2");
+  mesh.start(1, "h1");  // a peer that appears behind an installed route is ignored
   mesh[1].seen_peers = {{net("192.168.2.2/32").addr(), Role::connected_peer}};
   mesh.run(1s);  // the connection appears before its route has been noticed
   mesh[1].routes.push_back(kLan);
