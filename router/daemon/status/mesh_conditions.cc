@@ -247,9 +247,14 @@ std::set<PeerName> unrouted_peers(const Snapshot& snapshot, const health::PathFa
   std::set<PeerName> out(snapshot.mesh.unrouted.begin(), snapshot.mesh.unrouted.end());
   if (snapshot.uptime < kStartGrace) return out;
   for (const health::Host& host : snapshot.hosts) {
-    if (host.presence == health::Presence::unreachable && host.owner && host.last_seen &&
-        snapshot.now >= *host.last_seen + kMissedFor &&
-        paths.of(host.name).path == health::Reachability::Path::no_route) {
+    if (host.presence != health::Presence::unreachable || !host.owner || !host.last_seen ||
+        snapshot.now < *host.last_seen + kMissedFor) {
+      continue;
+    }
+    // The silent connection to an ephemeral relay is not reported at first.
+    const health::Reachability reach = paths.of(host.name);
+    if (reach.path == health::Reachability::Path::no_route ||
+        (reach.path == health::Reachability::Path::silent && is_vanishing(snapshot, reach.relay))) {
       out.insert(host.name);
     }
   }

@@ -188,6 +188,28 @@ TEST_CASE("degraded: a missed host stays a problem when gossip brings it back wi
   CHECK(std::ranges::count(diagnose(s), "peer-unrouted", &Condition::code) == 1);
 }
 
+TEST_CASE("degraded: a host behind a silent ephemeral relay is reported") {
+  const PeerName host = PeerName::from_u48(2);
+  const PeerName relay = PeerName::from_u48(3);
+  Snapshot s;
+  s.uptime = kStartGrace;
+  s.mesh.links = {{.link = gossip::LinkId{1}, .peer = relay}};
+  s.unicast_routes = {{host, relay}, {relay, relay}};
+  for (const PeerName name : {host, relay}) {
+    s.hosts.push_back({.name = name,
+                       .presence = health::Presence::unreachable,
+                       .last_seen = s.now,
+                       .owner = true});
+  }
+  s.hosts.back().lease = std::chrono::hours(1);
+  s.now += std::chrono::seconds(10);
+  std::vector<std::string> unrouted;
+  for (const Condition& one : diagnose(s)) {
+    if (one.code == "peer-unrouted") unrouted.push_back(one.subject);
+  }
+  CHECK(unrouted == std::vector{host.text()});
+}
+
 TEST_CASE("degraded: a new connection is no problem for 3 s, if relays reach its peer") {
   Snapshot s;
   s.uptime = kStartGrace;
