@@ -9,6 +9,7 @@ test('daemon', executable('test_daemon', [
   'bridge_drift_test.cc',
   'config_forms_test.cc',
   'conversations_test.cc',
+  'degraded_paths_test.cc',
   'degraded_test.cc',
   'reach_test.cc',
   'dns_options_test.cc',
