@@ -136,6 +136,7 @@ class Preconditions(Archive):
     @needs_namespaces
     def test_the_image_tries_buildah_and_its_downloads_first(self):
         self.stub("weft/scripts/install-deps")
+        self.stub("weft/scripts/toolchain")  # the real one depends on this user's cache
         self.stub("tools/buildah", "exit 1")
         self.assert_stops("scripts/deploy/image", "buildah does not work")
         self.stub("tools/buildah")
