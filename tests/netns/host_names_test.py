@@ -216,6 +216,10 @@ def host_firewall():
         said = first.checked("weave", "setup", "--named").stderr
         command = re.search("nft insert .*", said)
         require(f"A dropped SSH port is reported: {said}", command)
+        first.must("nft", "table arp lossy { chain input { type filter hook input priority 0;"
+                   " iifname weave numgen inc mod 1000 0 drop; }; }")
+        check("It is also reported if the probe's first ARP request is lost.",
+              command[0] in first.checked("weave", "setup", "--named").stderr)
         told = second.run("weave", "ping", "--from", "h2", f"{address_of(first)}:22")
         check("The path test prints the same command.", command[0] in told.stdout, told.stdout)
         first.must("sh", "-c", command[0])

@@ -62,7 +62,7 @@ Result<bool> ask_from_inside(const DnsProbe& probe) {
   return answered;
 }
 
-// Sends one request under a trace of this host. Nothing: no rule of nftables has dropped it.
+// Sends a request under a trace of this host. Nothing: no rule of nftables has dropped it.
 std::optional<trace::Rule> dropping_rule(const DnsProbe& probe, const linux_net::NetNs& inside,
                                          trace::ProbeKind kind, std::uint16_t port) {
   const auto cookie = static_cast<std::uint32_t>(crypto::SodiumRng().next());
@@ -74,11 +74,16 @@ std::optional<trace::Rule> dropping_rule(const DnsProbe& probe, const linux_net:
   const auto traced = trace::PacketTrace::open(spec.probe, probe.bridge);
   auto flow = linux_net::run_in(inside, [&spec] { return trace::TestFlow::open(spec); });
   if (!traced || !flow) return std::nullopt;
-  flow->send();
-  trace::await_answers(std::span(&*flow, 1), kProbeWait);
-  const auto seen =
-      (*traced)->summary([&flow](const auto&, const auto&) { return std::set{flow->client()}; });
-  return seen ? seen->request.rule : std::nullopt;
+  // A new bridge port can lose its first ARP request.
+  for (int tries = 0; tries < kProbeTries && !flow->answered(); ++tries) {
+    (*traced)->restart();
+    flow->send();
+    trace::await_answers(std::span(&*flow, 1), kProbeWait);
+    const auto seen =
+        (*traced)->summary([&flow](const auto&, const auto&) { return std::set{flow->client()}; });
+    if (seen && seen->request.rule) return seen->request.rule;
+  }
+  return std::nullopt;
 }
 
 // Runs `test` while a namespace with the probe's address is on the bridge.
