@@ -160,6 +160,16 @@ std::string route_failure(const RoutesStatus& status, const routes::Decision& de
   return gateway.firewalled() ? "may not work: " + firewall_problem(gateway) : "";
 }
 
+std::string excluded_addresses(const routes::Decision& decision) {
+  std::vector<std::string> out;
+  out.reserve(decision.spared.size());
+  for (const routes::Protected& one : decision.spared) {
+    out.push_back(one.address.text() + " (" + std::string(to_string(one.role)) +
+                  (decision.rejects(one) ? " on a lost network, rejected)" : ")"));
+  }
+  return join(out, ", ");
+}
+
 }  // namespace
 
 std::string route_label(const routes::Decision& decision) {
@@ -195,13 +205,7 @@ std::string route_text(const routes::Decision& decision) {
     }
   }
   if (!decision.wanted.masquerade) parts.emplace_back("not masqueraded");
-  std::vector<std::string> spared;
-  spared.reserve(decision.spared.size());
-  for (const routes::Protected& one : decision.spared) {
-    spared.push_back(one.address.text() + " (" + std::string(to_string(one.role)) +
-                     (decision.rejects(one) ? " on a lost network, rejected)" : ")"));
-  }
-  if (!spared.empty()) parts.push_back("except " + join(spared, ", "));
+  if (!decision.spared.empty()) parts.push_back("except " + excluded_addresses(decision));
   return join(parts, "; ");
 }
 
