@@ -252,6 +252,7 @@ Snapshot Daemon::snapshot(gossip::Detail detail) {
     add_workers(s.threads, s.counters);
     s.orders_dropped = pool->orders_dropped();
     s.control_tap = pool->control_counters();
+    s.capture.packets_if_dropped = pool->tap().dropped();
   }
   if (const KernelDriver* kernel = packets_->kernel()) {
     s.kernel = {.counters = kernel->path().counters(), .flows = kernel->path().flows()};

@@ -55,7 +55,6 @@ CaptureStatus PacketDriver::tap_status() const {
                                     std::to_string(pool.workers()) +
                                     " workers, offloads: " + pool.tap().offloads().text() + ")",
                        .ours = true};
-  status.packets_if_dropped = pool.tap().dropped();
   status.lost = swift_->tap_lost();
   if (status.lost.empty() && kernel_) status.lost = kernel_->lost();
   for (const swift::WorkerCounters& worker : pool.counters()) {
