@@ -12,6 +12,7 @@ import subprocess
 import time
 
 import map_sample
+import released
 from browser import browser
 from harness import (alone, check, cpu_seconds, in_pod, lab, main, netns, pod_address, resident_mb,
                      running, state, wait_for)
@@ -201,18 +202,25 @@ def whole():
 
 @alone
 def idle_cost():
-    """Beside other tests, each wakeup finds cold caches and takes more CPU time."""
+    """CPU time depends on the machine, so the other end of the line runs the last release."""
+    if not released.DIRECTORY:
+        return print("SKIP: the idle cost is compared with that of WEFT_RELEASED")
     with running("--hosts", "3", "--topology", "line", "--password", "x"):
+        for host, start in (("h1", lambda host: lab("start", host)), ("h3", released.start)):
+            lab("stop", host)
+            start(host)
         wait_for("h1 reaches h3 through h2", 30,
                  lambda: (body := ask("h1")[2]) and json.loads(body)["relayed"])
         lab("weave", "h1", "forget", "10.99.0.3")
         lab("weave", "h3", "forget", "10.99.0.1")
         lab("weave", "h1", "map")
-        time.sleep(QUIET_SECONDS)
-        before = cpu_seconds("h1")
-        time.sleep(QUIET_SECONDS)
-        share = 100 * (cpu_seconds("h1") - before) / QUIET_SECONDS
-        check("after a map, weaver takes less than 0.2 % of a core", share < 0.2, f"{share:.2f} %")
+        time.sleep(2 * QUIET_SECONDS)
+        before = {host: cpu_seconds(host) for host in ("h1", "h3")}
+        time.sleep(3 * QUIET_SECONDS)
+        own, earlier = ((cpu_seconds(host) - was) / (3 * QUIET_SECONDS)
+                        for host, was in before.items())
+        check("after a map, an idle weaver takes at most a quarter more CPU time than the release",
+              own <= 1.25 * earlier, f"{own:.3%} and {earlier:.3%} of a core")
 
 
 main(whole, idle_cost)
