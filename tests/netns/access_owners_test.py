@@ -230,7 +230,11 @@ def fail_over(what, ends, pair, device, rules):
     ends.listeners["vip", 80] = ends.listeners[second, 80]
     rules += "".join(f"floating {one} @h2,@h4\n" for one in FLOATING) + "web -> db\n"
     apply(f"{rules}web -> {','.join(FLOATING)} tcp/80 udp")
-    with keepalived(ends, first, second, device, 200), keepalived(ends, second, first, device, 100):
+    with keepalived(ends, first, second, device, 200), contextlib.ExitStack() as standby:
+        # If they start together and the first is 0.2 s late, both become master at once.
+        wait_for(f"{what}: the master has the address", 10,
+                 lambda: FLOATING[0] in sh(ends.ns[first], "ip -4 addr"))
+        standby.enter_context(keepalived(ends, second, first, device, 100))
         check_harmless(f"{what}: h3 announces the floating address", ends, "vip",
                        copy_on_h3(FLOATING, OTHER_MAC))
         ends.expect(f"{what}: the rules hold for it", (True, "web", "vip", 80),
