@@ -57,7 +57,8 @@ class Table(unittest.TestCase):
                                 (suites.MIXED, r"(?m)^import released|netlab import release")):
             found = {name for name in namespaces.names() if re.search(
                 pattern, pathlib.Path(ROOT, f"tests/netns/{name}_test.py").read_text())}
-            self.assertEqual(found - {"chaos", "fastdp_product"},  # these two run other tests
+            # The first two run other tests, and the third compares only with the last release.
+            self.assertEqual(found - {"chaos", "fastdp_product", "map"},
                              {name.partition(".")[0] for name in listed})
 
     def test_every_test_on_a_bare_system_runs_somewhere(self):
