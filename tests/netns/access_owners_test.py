@@ -231,7 +231,7 @@ def fail_over(what, ends, pair, device, rules):
     rules += "".join(f"floating {one} @h2,@h4\n" for one in FLOATING) + "web -> db\n"
     apply(f"{rules}web -> {','.join(FLOATING)} tcp/80 udp")
     with keepalived(ends, first, second, device, 200), contextlib.ExitStack() as standby:
-        # If they start together and the first is 0.2 s late, both become master at once.
+        # If they start together, a late first one can become master at the same time as the other.
         wait_for(f"{what}: the master has the address", 10,
                  lambda: FLOATING[0] in sh(ends.ns[first], "ip -4 addr"))
         standby.enter_context(keepalived(ends, second, first, device, 100))
