@@ -7,7 +7,7 @@ import sys
 
 from harness import KNOWN_FAILURES
 from faultlab import __main__ as chaos  # found by the path that harness has set
-from faultlab import breakages, deployment, known, stored
+from faultlab import breakages, deployment, known, pool, stored
 from levels import history
 from netlab import release
 
@@ -47,7 +47,9 @@ def main(names):
             arguments += cases[name].arguments
     if not arguments:
         return 0
-    jobs = AT_ONCE if "--seeds" in arguments else min(len(names or cases), AT_ONCE)
+    # The test runner starts other cases when the machine has time to spare. More seeds at once
+    # would claim the same time, and then stall in each of their repetitions.
+    jobs = pool.ALWAYS_AT_ONCE if "--seeds" in arguments else min(len(names or cases), AT_ONCE)
     return min(chaos.main(["--no-build", "--brief", "--reduce=0", f"--jobs={jobs}", *arguments]), 1)
 
 
