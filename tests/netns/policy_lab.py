@@ -220,9 +220,12 @@ class Lab:
         netns.ip(PREFIX + "o", *(f"addr add {address}/24 dev eth0" for address in OUTSIDE),
                  "link set eth0 up", f"route add 10.32.0.0/13 via {NODES['n1'][0]}",
                  f"route add 10.40.0.0/13 via {NODES['n2'][0]}")
-        for name, (underlay, bridge) in NODES.items():
+        for number, (name, (underlay, bridge)) in enumerate(NODES.items(), 1):
+            # A bridge without a MAC address of its own takes its ports' lowest. A new pod could
+            # then change it, and the other pods would send to their gateway's old address.
             netns.ip(PREFIX + name, f"addr add {underlay}/24 dev eth0", "link set eth0 up",
-                     "link add weave type bridge forward_delay 0",
+                     f"link add weave address 02:00:00:00:01:{number:02x} type bridge "
+                     "forward_delay 0",
                      f"addr add {bridge}/12 dev weave",
                      "link set weave up")
             netns.sysctl(PREFIX + name, **{"net__ipv4__ip_forward": 1,
