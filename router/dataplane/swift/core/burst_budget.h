@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-// Limits what bursts may add to the host's queues, as a token bucket. All packet threads share one,
-// because they share the uplink. They use it only while their queues are long, or drain fast.
+// Limits what bursts may add to the host's queues. All packet threads share this budget, because
+// they share the uplink. They use it only while their queues are long, or drain fast.
+//
+// Light and heavy flows each have a token bucket. A heavy flow whose queue starts to grow looks
+// like a burst, and would otherwise leave nothing for a light flow's next one.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <utility>
 
 #include "base/time_point.h"
 
@@ -13,19 +18,22 @@ namespace weft::swift {
 
 class BurstBudget {
  public:
+  enum class Flows : std::uint8_t { light, heavy };
+
   // With what two sockets may always queue, this is less than a second of a 10 Mbit/s uplink.
   static constexpr std::int64_t kBytes = 500'000;
-  // The budget refills at 10 Mbit/s, the rate of a light flow.
+  // A bucket refills at 10 Mbit/s, the rate of a light flow.
   static constexpr std::chrono::nanoseconds kTimePerByte{800};
   static constexpr std::chrono::seconds kFastUplinkMemory{60};
 
   // Returns false, and takes nothing, if fewer bytes are left.
-  bool take(TimePoint now, std::int64_t bytes) {
-    TimePoint before = refilled_at_.load(std::memory_order_relaxed);
+  bool take(TimePoint now, Flows flows, std::int64_t bytes) {
+    std::atomic<TimePoint>& refilled_at = refilled_at_[std::to_underlying(flows)];
+    TimePoint before = refilled_at.load(std::memory_order_relaxed);
     while (true) {
       const TimePoint after = (before > now ? before : now) + bytes * kTimePerByte;
       if (after > now + kBytes * kTimePerByte) return false;
-      if (refilled_at_.compare_exchange_weak(before, after, std::memory_order_relaxed)) return true;
+      if (refilled_at.compare_exchange_weak(before, after, std::memory_order_relaxed)) return true;
     }
   }
 
@@ -41,7 +49,7 @@ class BurstBudget {
 
  private:
   static_assert(std::atomic<TimePoint>::is_always_lock_free);
-  std::atomic<TimePoint> refilled_at_{TimePoint()};
+  std::array<std::atomic<TimePoint>, 2> refilled_at_{};
   std::atomic<TimePoint> fast_until_{TimePoint()};
 };
 

@@ -111,7 +111,7 @@ SendQueueLimit::Verdict SendQueueLimit::decide(TimePoint now, std::int64_t queue
   destination.advance_measurement(now);
   const bool may_borrow = !host_full && destination.is_in_burst(now);
   const bool full = queued > socket_bytes && !has_room(now, destination) &&
-                    !(may_borrow && budget_.take(now, batch.bytes));
+                    !(may_borrow && budget_.take(now, flows_, batch.bytes));
   if (full) {
     destination.was_full = true;
     if (now - destination.stamped_at < kProbeInterval * (1 << destination.probes))

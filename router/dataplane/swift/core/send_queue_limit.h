@@ -48,7 +48,7 @@ class SendQueueLimit {
     std::int64_t overhead = 0;  // what the kernel charges the socket beyond them
   };
 
-  enum class Flows : std::uint8_t { light, heavy };
+  using Flows = BurstBudget::Flows;
 
   // `budget` outlives this.
   SendQueueLimit(BurstBudget& budget, Flows flows);

@@ -15,6 +15,7 @@ namespace {
 // A socket that sends through two queues, in steps of 200 microseconds. Rates are in Mbit/s.
 struct Host {
   static constexpr std::int64_t kBytesPerMbit = 25;  // in one step
+  static constexpr auto kFlows = SendQueueLimit::Flows::heavy;
   struct Packet {
     std::int64_t size = 0;
     std::optional<std::uint32_t> timestamp;
@@ -75,11 +76,11 @@ struct Host {
   }
 
   void spend_burst_budget() {
-    REQUIRE(budget.take(now + std::chrono::hours(1), BurstBudget::kBytes));
+    REQUIRE(budget.take(now + std::chrono::hours(1), kFlows, BurstBudget::kBytes));
   }
 
   BurstBudget budget;
-  SendQueueLimit limit{budget, SendQueueLimit::Flows::heavy};
+  SendQueueLimit limit{budget, kFlows};
   TimePoint now{std::chrono::hours(1)};
   std::array<Queue, 2> queues;
   std::uint32_t next_number = 0;
@@ -143,7 +144,7 @@ TEST_CASE("send queue limit: a flood never queues more than one burst, and that 
   }
 }
 
-TEST_CASE("send queue limit: the sockets of a host share one budget for bursts") {
+TEST_CASE("send queue limit: the light flows of a host share one budget for bursts") {
   BurstBudget budget;
   const TimePoint now{std::chrono::hours(1)};
   std::int64_t total = 0;
@@ -161,8 +162,8 @@ TEST_CASE("send queue limit: the sockets of a host share one budget for bursts")
 }
 
 // How much a socket accepts at once, while the host's other sockets hold `others` bytes.
-std::int64_t accepted_beside(std::int64_t others, SendQueueLimit::Flows flows) {
-  BurstBudget budget;
+std::int64_t accepted_beside(std::int64_t others, SendQueueLimit::Flows flows,
+                             BurstBudget& budget) {
   SendQueueLimit limit(budget, flows);
   const TimePoint now{std::chrono::hours(1)};
   for (std::int64_t queued = 0;; queued += 1500) {
@@ -171,6 +172,18 @@ std::int64_t accepted_beside(std::int64_t others, SendQueueLimit::Flows flows) {
     const auto verdict = limit.admit(now, queued, {.to = Ipv4Addr{1}, .bytes = 1500});
     if (verdict == SendQueueLimit::Verdict::drop) return queued;
   }
+}
+
+std::int64_t accepted_beside(std::int64_t others, SendQueueLimit::Flows flows) {
+  BurstBudget budget;
+  return accepted_beside(others, flows, budget);
+}
+
+TEST_CASE("send queue limit: a heavy flow's burst does not use up the budget of light flows") {
+  BurstBudget budget;
+  CHECK(accepted_beside(0, SendQueueLimit::Flows::heavy, budget) > 750'000);
+  CHECK(accepted_beside(0, SendQueueLimit::Flows::heavy, budget) < 270'000);
+  CHECK(accepted_beside(0, SendQueueLimit::Flows::light, budget) > 750'000);
 }
 
 TEST_CASE("send queue limit: a burst ends when all sockets together hold a megabyte") {
@@ -202,7 +215,7 @@ TEST_CASE("send queue limit: an uplink that has proved fast takes a burst withou
   host.queues[0].rate = 1000;
   host.run(3, {{.rate = 500}});
   host.run(30'000, {});
-  REQUIRE(host.budget.take(host.now, BurstBudget::kBytes));
+  REQUIRE(host.budget.take(host.now, Host::kFlows, BurstBudget::kBytes));
   CHECK(host.run(1, {{.rate = 20'000}})[0].dropped == 0);
 }
 
