@@ -27,6 +27,8 @@ static const __u64 WEFT_FORCED_DEBT = 1200000000;
 static const __u64 WEFT_DEBT_MAX = 10000000000;
 // A TCP connection that owes more than 125 kB is a transfer, and adds to its service's debt.
 static const __u64 WEFT_TRANSFER_DEBT = 100000000;
+// A transfer's debt is compared at this interval, to see whether it still grows.
+static const __u64 WEFT_SAMPLE_INTERVAL = 50000000;
 // A connection that starts as heavy stays so for at least this long.
 static const __u64 WEFT_HEAVY_START = 1000000000;
 // A larger step of the acknowledgment number, in bytes, means another connection.
@@ -36,6 +38,8 @@ struct weft_bucket {
   __u64 paid_off_at;
   __u64 heavy_until;
   __u64 seen_at;
+  __u64 sampled_at;
+  __u64 sampled_debt;
   __u32 flow;            // of the latest frame
   __u32 acknowledgment;  // the latest of TCP
 };
@@ -76,6 +80,17 @@ WEFT_INLINE __u32 weft_bytes_received(struct weft_bucket* bucket, const struct w
   return is_first || step > WEFT_ACKNOWLEDGED_MAX ? 0 : step;
 }
 
+// A transfer is an upload if its debt still grows after a burst would have ended. Uploads that
+// share a slow uplink each owe little, so they would otherwise fill the light queues for seconds.
+WEFT_INLINE int weft_is_upload(struct weft_bucket* bucket, int is_transfer, __u64 debt, __u64 now) {
+  if (is_transfer && now < bucket->sampled_at + WEFT_SAMPLE_INTERVAL) return 0;
+  const int has_grown = is_transfer && debt > bucket->sampled_debt;
+  bucket->sampled_at = now;
+  // The first interval does not count, because the debt also grows during a burst.
+  bucket->sampled_debt = is_transfer ? debt : WEFT_DEBT_MAX;
+  return has_grown;
+}
+
 // Processors may race for a bucket, which only leaves a frame uncounted.
 WEFT_INLINE int weft_is_heavy(struct weft_bucket* bucket, struct weft_service* service,
                               const struct weft_frame* frame, __u64 now) {
@@ -90,10 +105,13 @@ WEFT_INLINE int weft_is_heavy(struct weft_bucket* bucket, struct weft_service* s
   const __u64 paid_off_at = now + weft_at_most(debt + cost, WEFT_DEBT_MAX);
   bucket->paid_off_at = paid_off_at;
 
+  const int is_transfer = frame->is_tcp && debt > WEFT_TRANSFER_DEBT;
+  const int is_upload = weft_is_upload(bucket, is_transfer, debt, now);
+
   // A transfer of a megabyte ends before it becomes heavy, but a series of them would fill the
   // light queue. So the next one starts as heavy, while it has nothing to overtake. A single long
   // stream cannot cause that, because only its start counts.
-  if (frame->is_tcp && debt > WEFT_TRANSFER_DEBT && debt < WEFT_FORCED_DEBT) {
+  if (is_transfer && debt < WEFT_FORCED_DEBT) {
     const __u64 owed = weft_debt(service->paid_off_at, now) + cost;
     service->paid_off_at = now + weft_at_most(owed, 2 * WEFT_FORCED_DEBT);
   }
@@ -101,7 +119,7 @@ WEFT_INLINE int weft_is_heavy(struct weft_bucket* bucket, struct weft_service* s
     bucket->heavy_until = now + WEFT_HEAVY_START;
 
   const __u64 allowed = paused ? WEFT_BURST_DEBT : WEFT_FORCED_DEBT;
-  if (now >= bucket->heavy_until && debt <= allowed) return 0;
+  if (now >= bucket->heavy_until && debt <= allowed && !is_upload) return 0;
   if (paid_off_at > bucket->heavy_until) bucket->heavy_until = paid_off_at;
   return 1;
 }

@@ -108,6 +108,28 @@ TEST_CASE("flow class: a stream becomes heavy after 1.5 MB, and light within 10 
   CHECK(flow.changes == 2);
 }
 
+TEST_CASE("flow class: an upload of 12 Mbit/s is heavy after 0.7 s, but UDP at that rate is not") {
+  Host host;
+  Flow upload = connect(host);
+  upload.bursts(140, 5, 4750us);
+  CHECK(upload.heavy);
+  upload.bursts(1000, 5, 4750us);
+  CHECK(upload.changes == 1);
+
+  Flow datagrams{.host = host};
+  datagrams.bursts(140, 5, 4750us);
+  CHECK(datagrams.changes == 0);
+}
+
+TEST_CASE("flow class: a transfer of 700 kB stays light if its sender stalls once") {
+  for (const auto stall : {10ms, 60ms, 200ms}) {
+    Host host;
+    Flow flow = connect(host);
+    flow.bursts(2, 245, stall);
+    CHECK(flow.changes == 0);
+  }
+}
+
 TEST_CASE("flow class: acknowledged bytes count, but not the jump to a first acknowledgment") {
   Host host;
   Flow flow = connect(host);
