@@ -26,6 +26,9 @@ constexpr std::chrono::milliseconds kFirstDepartureMax{125};
 constexpr std::int64_t kFastUplinkBytes = std::int64_t{128} << 10;
 // A count of all sockets takes a system call for each, so it is reused for a while.
 constexpr std::chrono::milliseconds kCountLifetime{2};
+// One burst can take nearly the host's whole total, and must still fit beside one busy socket.
+constexpr std::int64_t kOthersIgnoredBytes =
+    SendQueueLimit::kSocketBytes + SendQueueLimit::kDestinationBytes;
 // A slow flow, such as a call, sends less than 2 Mbit/s.
 constexpr std::chrono::microseconds kSlowFlowTimePerByte{4};
 
@@ -75,7 +78,7 @@ bool SendQueueLimit::needs_other_sockets(TimePoint now, std::int64_t queued) con
 }
 
 bool SendQueueLimit::is_host_full(TimePoint now, std::int64_t queued) const {
-  return now - count_.at < kCountLifetime && count_.others > kDestinationBytes &&
+  return now - count_.at < kCountLifetime && count_.others > kOthersIgnoredBytes &&
          queued + count_.others > kHostBytes;
 }
 

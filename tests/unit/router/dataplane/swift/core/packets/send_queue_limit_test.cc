@@ -191,6 +191,11 @@ TEST_CASE("send queue limit: a burst ends when all sockets together hold a megab
   CHECK(accepted_beside(600'000, SendQueueLimit::Flows::light) == 400'500);
 }
 
+TEST_CASE("send queue limit: one other busy socket does not shorten a burst") {
+  CHECK(accepted_beside(300'000, SendQueueLimit::Flows::light) ==
+        accepted_beside(0, SendQueueLimit::Flows::light));
+}
+
 TEST_CASE("send queue limit: on a full host, only light flows keep their socket's allowance") {
   CHECK(accepted_beside(1'000'000, SendQueueLimit::Flows::light) == 262'500);
   const std::int64_t heavy = accepted_beside(1'000'000, SendQueueLimit::Flows::heavy);
