@@ -6,6 +6,7 @@
 #include <doctest/doctest.h>
 
 #include "router/dataplane/sleeve/path_mtu.h"
+#include "router/dataplane/swift/core/tunnel/path_quality.h"
 #include "tests/unit/router/dataplane/swift_line.h"
 
 using namespace weft;
@@ -272,4 +273,27 @@ TEST_CASE("poor links: an overloaded policer does not lower the MTU of sleeve") 
       REQUIRE(search.mtu() == full);
     }
   }
+}
+
+// TCP's longer timeout ends with this state, which closes a connection that is retransmitting.
+TEST_CASE("poor links: a path that loses four heartbeats in five stays lossy until its repair") {
+  swift::PathQuality quality;
+  SeededRng rng(1);
+  std::uint64_t number = 0;
+  const auto sample = [&](double loss) {
+    quality.on_sample_sent(++number);
+    if (rng.unit() < loss) ++number;  // only its repetition is answered
+    quality.on_echo(number, 1ms);
+  };
+  for (int second = 0; second < 3; ++second)
+    sample(1);
+  int seconds_not_lossy = 0;
+  for (int second = 0; second < 3 * 3600; ++second) {
+    sample(0.8);
+    if (!quality.lossy()) ++seconds_not_lossy;
+  }
+  CHECK(seconds_not_lossy == 0);
+  for (int second = 0; second < 8; ++second)
+    sample(0);
+  CHECK_FALSE(quality.lossy());
 }

@@ -66,8 +66,7 @@ void PathQuality::judge() {
   // The thresholds for ending each state are lower, so that it does not flap.
   heavy_ = heavy_ ? all >= kHeavyFrom / 2
                   : all >= kHeavyFrom && all > recent && lost_of_last(kLatest) > 1;
-  lossy_ =
-      (lossy_ || heavy_ || lost_of_last(kLatest) >= kLossyFrom) && lost_of_last(kLatest / 2) > 0;
+  lossy_ = (lossy_ || heavy_ || lost_of_last(kLatest) >= kLossyFrom) && !clean();
 }
 
 std::size_t PathQuality::lost_of_last(std::size_t count) const {
