@@ -297,3 +297,16 @@ TEST_CASE("poor links: a path that loses four heartbeats in five stays lossy unt
     sample(0);
   CHECK_FALSE(quality.lossy());
 }
+
+TEST_CASE("poor links: a path that fails soon after heavy loss has ended is given up in time") {
+  for (auto overload = 20s; overload < 30s; ++overload) {
+    CAPTURE(overload.count());
+    PoorLink link;
+    link.set_loss(0.8);
+    link.talk(overload);
+    link.set_loss(0);
+    link.talk(6s);
+    link.set_loss(1);
+    CHECK(link.world.run_until([&] { return link.paths_lost() == 2; }, 3100ms));
+  }
+}

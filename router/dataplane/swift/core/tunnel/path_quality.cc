@@ -75,7 +75,9 @@ std::size_t PathQuality::lost_of_last(std::size_t count) const {
 }
 
 bool PathQuality::congested() const {
-  return lossy_ && (lost_of_last(kLatest) >= kLatest / 2 || lost_of_last(kLasting) >= kLasting / 2);
+  // This delays the detection of a failure, so it ends sooner than lossy().
+  if (!lossy_ || lost_of_last(kLatest / 2) == 0) return false;
+  return lost_of_last(kLatest) >= kLatest / 2 || lost_of_last(kLasting) >= kLasting / 2;
 }
 
 bool PathQuality::clean() const {
