@@ -27,6 +27,8 @@ enum class LinkCause : std::uint8_t {
   own_address = 13,
   // The dial has failed, because a firewall has answered it with an ICMP error:
   firewall = 14,
+  // A member that has dialed this host lacks its invitation, but another member may have it:
+  token_not_spread = 15,
 };
 
 constexpr bool is_dial_failure(LinkCause cause) {

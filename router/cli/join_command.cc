@@ -128,9 +128,18 @@ Result<void, Failure> enter_with_token(const Context& context, const Joining& jo
                 << std::flush;
   }
   int refusals = 0;  // another member may be admitting it at the same time
+  bool has_told = false;
   const SecretProgress progress =
       client.watch(peer.empty() ? kDialedWithin : kTokenJoinTime, [&](const SecretProgress& now) {
         if (trust::is_rejection(now.cause) || now.cause == LinkCause::own_address) ++refusals;
+        if (now.cause == LinkCause::token_not_spread) {
+          if (std::cmp_greater_equal(std::time(nullptr), token.expires)) {
+            ++refusals;
+          } else if (!std::exchange(has_told, true)) {
+            context.err << "weave: waiting for another member: " << now.trouble << '\n'
+                        << std::flush;
+          }
+        }
         return now.document != 0 || refusals > kStablePolls;
       });
   if (progress.document != 0) {

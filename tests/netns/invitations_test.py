@@ -248,22 +248,25 @@ def _office_and_branch(lab):
     return addresses
 
 
-def _join_after_the_branch_has_refused(lab, token):
+def _join_after_the_branch_has_refused(lab, token, expired):
     """The branch was cut off with the hub, so it has not heard of the invitation. It uses port 443,
     and the office port 6783."""
     hub, log = lab["h1"], pathlib.Path(f"{lab.mesh.directory}/h1/weaver.log")
     hub.must("nft", "table inet office { chain in { type filter hook input priority 0; "
                     "tcp dport 6783 drop; }; }")
+    check_refused("an expired token does not wait for another member", hub, expired, "has expired")
+    refusals = log.read_text().count("the token was refused")
     with hub.start("weave", "join", token) as joining:
         try:
             wait_for("the branch dials first, and refuses the token", 90,
-                     lambda: "the token was refused" in log.read_text())
+                     lambda: log.read_text().count("the token was refused") > refusals)
             time.sleep(2)
             hub.must("nft", "delete table inet office")
             _, errors = joining.communicate(timeout=120)
         finally:
             joining.kill()
     require(f"weave join waits for the office: {errors}", joining.returncode == 0)
+    check("it reports the branch's refusal once", errors.count("has not reached") == 1, errors)
 
 
 def replaced_hub():
@@ -282,8 +285,9 @@ def replaced_hub():
         lab.install("h1")
         hub.configure('nickname = "fresh"')
         lab.mesh.power_on(lab.world, lab.world.hosts["h1"])
+        expired = office.sign("invite", "--replace", "h1", "--for", "1s")
         token = office.sign("invite", "--replace", "h1")
-        _join_after_the_branch_has_refused(lab, token)
+        _join_after_the_branch_has_refused(lab, token, expired)
         check("its file has the old nickname", '"h1"' in hub.must("cat", "/var/lib/weaver.conf"))
         address = hub.weave("expose")
         wait_for("the branch reaches the office and the new hub", 90,

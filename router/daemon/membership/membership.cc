@@ -126,12 +126,17 @@ gossip::LinkStatus Membership::trouble() const {
   gossip::LinkStatus out;
   for (const gossip::LinkStatus& link : node().status(parts_.loop.now()).links) {
     // A member that was cut off with the replaced host may dial before one that has the invitation.
-    const bool others_may_admit =
-        link.target.empty() &&
-        link.error.ends_with(gossip::token_refusal(trust::Verdict::token_unknown));
-    if (trust::is_token_refusal(link.cause) && !others_may_admit) return link;
+    if (link.target.empty() &&
+        link.error.ends_with(gossip::token_refusal(trust::Verdict::token_unknown))) {
+      if (!out.error.empty()) continue;
+      out = link;
+      out.cause = gossip::LinkCause::token_not_spread;
+    } else if (trust::is_token_refusal(link.cause)) {
+      return link;
+    }
     // A shared list of peers includes this host, which must not hide what the others answer.
-    const bool better = out.error.empty() || out.cause == gossip::LinkCause::own_address;
+    const bool better =
+        out.error.empty() || out.target.empty() || out.cause == gossip::LinkCause::own_address;
     if (better && !link.target.empty()) out = link;
   }
   return out;
